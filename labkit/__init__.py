@@ -26,7 +26,8 @@ Only ``course`` and the entry points know what a lab is. Each subpackage imports
 To read the source of this package (the *kit*), start with ``nodes`` and ``runs``. Each subpackage's docstring
 defines its terms and gives a reading order. ``__main__`` starts the command line.
 
-Only the names of ``labkit``, ``labkit.testing``, ``labkit.figures`` and ``labkit.consistency`` are public.
+Only the names of ``labkit``, ``labkit.testing``, ``labkit.figures`` and ``labkit.consistency`` are public,
+except those in the group "For the course's own labs".
 """
 
 import os

@@ -2,6 +2,7 @@
 
 ``python -m grading build`` calls ``reference``. Each public module lists its exports in *groups*, under a
 comment that is the group's title. An export of ``labkit`` gets a section, and any other a row of a table.
+The group `UNDOCUMENTED` is left out.
 """
 
 import ast
@@ -20,6 +21,8 @@ from labkit.support.interpreter.lazy_exports import exports_of
 from labkit.testing.node_harness import NodeHarness
 
 PUBLIC_MODULES = ("labkit", "labkit.testing", "labkit.figures", "labkit.consistency")
+UNDOCUMENTED = "For the course's own labs"
+"""The title of a module's last group. The course's labs may import these names, but they are not public."""
 BUILT_BY_KIT = {"RunStep"}
 """The classes that authors only read, so that their long constructors are not shown."""
 CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation", "Nemesis"}
@@ -42,7 +45,8 @@ A lab imports only from `labkit`, `labkit.testing`, `labkit.figures` and `labkit
 their submodules. This page has the names that [the reference for students](kit.md) leaves out.
 
 These names, their parameters, and the documented members of the objects that they return are
-[the public interface](releasing.md#two-promises). The wording of messages may change.
+[the public interface](releasing.md#two-promises). The wording of messages may change, and so may the
+further names that these modules export for the course's own labs.
 `python -m grading build` generates this page from the docstrings.
 """
 
@@ -63,7 +67,7 @@ class Group(NamedTuple):
 
 def reference() -> dict[str, str]:
     """Return the pages as Markdown, by file name."""
-    groups = [group for module in PUBLIC_MODULES for group in _groups_of(import_module(module))]
+    groups = documented_groups()
     students = [line for group in groups if group.is_for_students for line in _group_lines(group)]
     authors = [line for group in groups if not group.is_for_students for line in _group_lines(group)]
     students += [
@@ -74,6 +78,12 @@ def reference() -> dict[str, str]:
         "kit.md": "\n".join([STUDENTS_HEAD, *students]),
         "kit_authors.md": "\n".join([AUTHORS_HEAD, *authors]),
     }
+
+
+def documented_groups() -> list[Group]:
+    """Return the groups of the public interface, in the order of the references."""
+    groups = (group for module in PUBLIC_MODULES for group in _groups_of(import_module(module)))
+    return [group for group in groups if group.title != UNDOCUMENTED]
 
 
 def _groups_of(module: ModuleType) -> Iterator[Group]:

@@ -45,14 +45,12 @@ if TYPE_CHECKING:
     from labkit.consistency.convergence import check_strong_convergence as check_strong_convergence
     from labkit.consistency.linearizability.judgement import Judgement as Judgement
 
-    # Parts of the linearizability checker
+    # For the course's own labs
     from labkit.consistency.linearizability.attempts import find_order as find_order
     from labkit.consistency.linearizability.check import BUDGET as BUDGET
     from labkit.consistency.linearizability.judgement import described as described
     from labkit.consistency.linearizability.judgement import shortened as shortened
     from labkit.consistency.linearizability.judgement import timeline as timeline
-
-    # Parts of the isolation checker
     from labkit.consistency.transactions import Transactions as Transactions
     from labkit.consistency.cycles import Dependency as Dependency
     from labkit.consistency.cycles import anomaly_of as anomaly_of

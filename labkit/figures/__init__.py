@@ -27,57 +27,25 @@ if TYPE_CHECKING:
     # Charts
     from labkit.figures import charts as charts
     from labkit.figures.plots.time_charts import availability as availability
-    from labkit.figures.plots.chart_parts import instead as instead
     from labkit.figures.plots.log_chart import log_table as log_table
-    from labkit.figures.plots.time_charts import percentile as percentile
     from labkit.figures.plots.trade_off_charts import quorum_grid as quorum_grid
     from labkit.figures.plots.trade_off_charts import sweep as sweep
-    from labkit.figures.plots.load import load_chart as load_chart
-    from labkit.figures.plots.load import Rows as Rows
-    from labkit.figures.plots.measurement import measured_interval as measured_interval
     from labkit.figures.vega import enable as enable
     from labkit.figures.vega import chart_of as chart_of
     from labkit.figures.vega import finished as finished
     from labkit.figures.vega import tooltip as tooltip
-    from labkit.figures.vega import rendered as rendered
-    from labkit.figures.vega import LINES as LINES
-    from labkit.figures.vega import WIDTH as WIDTH
 
-    # Figures
-    from labkit.figures.display import Figure as Figure
-    from labkit.figures.display import nothing_yet as nothing_yet
-    from labkit.figures.diagrams.spacetime import spacetime as spacetime
-    from labkit.figures.diagrams.history import history_figure as history_figure
-    from labkit.figures.diagrams.history import HistoryFigure as HistoryFigure
-    from labkit.figures.replicas import compare_replicas as compare_replicas
-    from labkit.figures.replicas import Replicas as Replicas
-
-    # Space-time diagrams
-    from labkit.figures.diagrams.causes import caused_by as caused_by
-    from labkit.figures.diagrams.causes import with_handlers as with_handlers
-    from labkit.figures.diagrams.reading import scene_of as scene_of
-    from labkit.figures.diagrams.scene import Scene as Scene
-    from labkit.figures.diagrams.scene import SceneEvent as SceneEvent
-    from labkit.figures.diagrams.scene import MarkerCode as MarkerCode
-    from labkit.figures.diagrams.columns import in_columns as in_columns
-    from labkit.figures.diagrams.message_diagram import MessageDiagram as MessageDiagram
-    from labkit.figures.diagrams.message_diagram import Frame as Frame
-
-    # Colours and lines
+    # Colours
     from labkit.figures.theme import INK as INK
     from labkit.figures.theme import FAINT as FAINT
     from labkit.figures.theme import PAPER as PAPER
     from labkit.figures.theme import BAND as BAND
-    from labkit.figures.theme import WASH as WASH
     from labkit.figures.theme import HIGHLIGHT as HIGHLIGHT
     from labkit.figures.theme import VIOLATION as VIOLATION
     from labkit.figures.theme import NODE_COLOURS as NODE_COLOURS
-    from labkit.figures.theme import CLIENT_COLOUR as CLIENT_COLOUR
-    from labkit.figures.theme import node_colours as node_colours
-    from labkit.figures.theme import DASHES as DASHES
-    from labkit.figures.replicas import COLOURS as COLOURS
 
-    # SVG and HTML
+    # Figures in SVG
+    from labkit.figures.display import Figure as Figure
     from labkit.figures.svg import picture as picture
     from labkit.figures.svg import heading as heading
     from labkit.figures.svg import line as line
@@ -86,6 +54,40 @@ if TYPE_CHECKING:
     from labkit.figures.svg import circle as circle
     from labkit.figures.svg import arrow_head as arrow_head
     from labkit.figures.svg import text_at as text_at
+
+    # Narrating a tour
+    from labkit.figures.diagrams.causes import caused_by as caused_by
+    from labkit.figures.guide import duration as duration
+    from labkit.nodes.plain_data.plain_text import listed as listed
+
+    # For the course's own labs
+    from labkit.figures.plots.chart_parts import instead as instead
+    from labkit.figures.plots.time_charts import percentile as percentile
+    from labkit.figures.plots.load import load_chart as load_chart
+    from labkit.figures.plots.load import Rows as Rows
+    from labkit.figures.plots.measurement import measured_interval as measured_interval
+    from labkit.figures.vega import rendered as rendered
+    from labkit.figures.vega import LINES as LINES
+    from labkit.figures.vega import WIDTH as WIDTH
+    from labkit.figures.display import nothing_yet as nothing_yet
+    from labkit.figures.diagrams.spacetime import spacetime as spacetime
+    from labkit.figures.diagrams.history import history_figure as history_figure
+    from labkit.figures.diagrams.history import HistoryFigure as HistoryFigure
+    from labkit.figures.replicas import compare_replicas as compare_replicas
+    from labkit.figures.replicas import Replicas as Replicas
+    from labkit.figures.diagrams.causes import with_handlers as with_handlers
+    from labkit.figures.diagrams.reading import scene_of as scene_of
+    from labkit.figures.diagrams.scene import Scene as Scene
+    from labkit.figures.diagrams.scene import SceneEvent as SceneEvent
+    from labkit.figures.diagrams.scene import MarkerCode as MarkerCode
+    from labkit.figures.diagrams.columns import in_columns as in_columns
+    from labkit.figures.diagrams.message_diagram import MessageDiagram as MessageDiagram
+    from labkit.figures.diagrams.message_diagram import Frame as Frame
+    from labkit.figures.theme import WASH as WASH
+    from labkit.figures.theme import CLIENT_COLOUR as CLIENT_COLOUR
+    from labkit.figures.theme import node_colours as node_colours
+    from labkit.figures.theme import DASHES as DASHES
+    from labkit.figures.replicas import COLOURS as COLOURS
     from labkit.figures.svg import tag as tag
     from labkit.figures.svg import HALO as HALO
     from labkit.figures.theme import clean as clean
@@ -96,11 +98,7 @@ if TYPE_CHECKING:
     from labkit.figures.assets import stylesheet as stylesheet
     from labkit.figures.assets import themed_image as themed_image
     from labkit.figures.assets import NO_MATH as NO_MATH
-
-    # Narration and live views
-    from labkit.figures.guide import counted as counted
-    from labkit.figures.guide import duration as duration
-    from labkit.nodes.plain_data.plain_text import listed as listed
+    from labkit.nodes.plain_data.plain_text import counted as counted
     from labkit.figures.guide import Guide as Guide
     from labkit.figures.guide import Narration as Narration
     from labkit.figures.tour import narration_html as narration_html

@@ -156,14 +156,3 @@ def duration(ms: float) -> str:
     if ms >= 9.95:
         return f"{ms:.0f} ms"
     return f"{ms:.1f} ms"
-
-
-def counted(number: int, noun: str, plural: str = "") -> str:
-    """Format a count for a sentence.
-
-    >>> counted(1, "vote"), counted(2, "entry", "entries")
-    ('1 vote', '2 entries')
-    """
-    if number != 1:
-        noun = plural or noun + "s"
-    return f"{number:,} {noun}"

@@ -23,7 +23,7 @@ Reading order:
 This module lists the names that the author of a lab needs beyond those of ``labkit``, grouped by purpose.
 A lab imports only from ``labkit``, ``labkit.testing``, ``labkit.figures`` and ``labkit.consistency``. Each
 name is imported on first use. Add one only if the kit, a second lab or a notebook's cell uses it too: any
-other helper belongs in its lab.
+other helper belongs in its lab. The names in the last group are not public, and the references omit them.
 """
 
 from typing import TYPE_CHECKING
@@ -35,14 +35,10 @@ if TYPE_CHECKING:
     # Checks and their verdicts
     from labkit.testing.verdicts.check_types import Check as Check
     from labkit.testing.verdicts.check_types import Verdict as Verdict
-    from labkit.testing.verdict import run_check as run_check
-    from labkit.testing.cluster_tests import ClusterTest as ClusterTest
-    from labkit.testing.cluster_tests import unserved_clients as unserved_clients
     from labkit.testing.verdicts.trials import trial as trial
-    from labkit.testing.verdicts.trials import activated as activated
     from labkit.testing.verdicts.check_types import NotExercised as NotExercised
     from labkit.testing.verdicts.check_types import Undecided as Undecided
-    from labkit.testing.verdicts.watchdog import watched as watched
+    from labkit.support.errors import CourseError as CourseError
 
     # Programs and nodes
     from labkit.nodes.handles.program import Program as Program
@@ -50,19 +46,67 @@ if TYPE_CHECKING:
     from labkit.nodes.handles.program import ProgramError as ProgramError
     from labkit.nodes.handles.program import Unwritten as Unwritten
     from labkit.nodes.handles.handle import Handle as Handle
+    from labkit.testing.node_harness import NodeHarness as NodeHarness
+    from labkit.runs.runtime import Runtime as Runtime
+    from labkit.loading.bundle import Bundle as Bundle
+    from labkit.course.program.current import current_bundle as current_bundle
+
+    # Traces and plain data
+    from labkit.nodes.trace import Trace as Trace
+    from labkit.nodes.trace import Event as Event
+    from labkit.nodes.trace import HANDLERS as HANDLERS
+    from labkit.nodes.message import encode as encode
+    from labkit.nodes.message import decode as decode
+    from labkit.nodes.message import canonical as canonical
+
+    # Faults and sweeps
+    from labkit.runs.random_stream import Stream as Stream
+    from labkit.runs.simulator.interception import Rule as Rule
+    from labkit.testing.directed.uptime import Uptime as Uptime
+    from labkit.testing.directed.sweeps import Sweep as Sweep
+    from labkit.testing.directed.sweep_runs import Case as Case
+    from labkit.testing.directed.sweep_runs import Phase as Phase
+    from labkit.testing.directed.sweeps import long_pause as long_pause
+
+    # Explaining a failure
+    from labkit.testing.verdicts.assertions import monitored as monitored
+    from labkit.support.state.mismatch import mismatch as mismatch
+    from labkit.nodes.plain_data.plain_text import counted as counted
+    from labkit.support.state.conflicts import Mark as Mark
+    from labkit.support.state.declaration import Show as Show
+    from labkit.testing.verdicts.broken_rule import BrokenRule as BrokenRule
+    from labkit.reports.recording.run_step import RunStep as RunStep
+    from labkit.testing.verdicts.cases import describe_step as describe_step
+
+    # Demonstrations
+    from labkit.course.study.scripted_runs import scripted as scripted
+    from labkit.nodes.handles.stops import ignored as ignored
+    from labkit.course.files.datasets import dataset_path as dataset_path
+
+    # Tours
+    from labkit.course.tour.run import Run as Run
+    from labkit.course.tour.run import Batch as Batch
+    from labkit.course.tour.failure import StepFailed as StepFailed
+    from labkit.course.tour.run import one_per_link as one_per_link
+
+    # Real processes
+    from labkit.testing.cluster_tests import ClusterTest as ClusterTest
+    from labkit.cluster.recording import Recording as Recording
+    from labkit.cluster.recording import load_recording as load_recording
+    from labkit.command.serve import Service as Service
+
+    # For the course's own labs
+    from labkit.testing.verdict import run_check as run_check
+    from labkit.testing.cluster_tests import unserved_clients as unserved_clients
+    from labkit.testing.verdicts.trials import activated as activated
+    from labkit.testing.verdicts.watchdog import watched as watched
     from labkit.nodes.handles.handle import LocalHandle as LocalHandle
     from labkit.nodes.handles.handle import hashed as hashed
-    from labkit.testing.node_harness import NodeHarness as NodeHarness
     from labkit.nodes.node import NodeRandom as NodeRandom
     from labkit.nodes.node import make_node as make_node
-    from labkit.runs.runtime import Runtime as Runtime
     from labkit.nodes.facts import RAISED as RAISED
     from labkit.nodes.facts import STORM as STORM
     from labkit.nodes.facts import UNWRITTEN as UNWRITTEN
-
-    # Traces and effects
-    from labkit.nodes.trace import Trace as Trace
-    from labkit.nodes.trace import Event as Event
     from labkit.nodes.trace import event_of as event_of
     from labkit.nodes.trace import events_of as events_of
     from labkit.nodes.trace import TIME as TIME
@@ -71,7 +115,6 @@ if TYPE_CHECKING:
     from labkit.nodes.trace import PEER as PEER
     from labkit.nodes.trace import DATA as DATA
     from labkit.nodes.trace import ID as ID
-    from labkit.nodes.trace import HANDLERS as HANDLERS
     from labkit.nodes.trace import ENDS as ENDS
     from labkit.nodes.history import Annotation as Annotation
     from labkit.nodes.events import Effect as Effect
@@ -82,39 +125,21 @@ if TYPE_CHECKING:
     from labkit.nodes.capture.instrumentation import take_effects as take_effects
     from labkit.nodes.capture.instrumentation import add_effects as add_effects
     from labkit.nodes.capture.instrumentation import copy_clock as copy_clock
-
-    # Plain data
     from labkit.nodes.plain_data.plain import plain as plain
-    from labkit.nodes.message import encode as encode
-    from labkit.nodes.message import decode as decode
-    from labkit.nodes.message import canonical as canonical
     from labkit.nodes.message import classes_of as classes_of
     from labkit.nodes.plain_data.classes import program_classes as program_classes
-
-    # Random runs and faults
-    from labkit.runs.random_stream import Stream as Stream
     from labkit.runs.simulator.nemesis import LINKS as LINKS
     from labkit.runs.simulator.nemesis import NODES as NODES
     from labkit.runs.network import corrupted as corrupted
     from labkit.testing.randomized_testing import portfolio as portfolio
     from labkit.testing.randomized_testing import Liveness as Liveness
     from labkit.testing.randomized_testing import Small as Small
-
-    # Scripted faults and sweeps
-    from labkit.runs.simulator.interception import Rule as Rule
     from labkit.runs.simulator.interception import Predicate as Predicate
     from labkit.testing.directed.driver import Condition as Condition
     from labkit.testing.directed.driver import Parties as Parties
     from labkit.testing.directed.series import Series as Series
-    from labkit.testing.directed.uptime import Uptime as Uptime
-    from labkit.testing.directed.sweeps import Sweep as Sweep
-    from labkit.testing.directed.sweeps import long_pause as long_pause
-    from labkit.testing.directed.sweep_runs import Case as Case
-    from labkit.testing.directed.sweep_runs import Phase as Phase
     from labkit.testing.directed.sweep_runs import SweepRun as SweepRun
     from labkit.testing.directed.sweep_runs import kind_of as kind_of
-
-    # Schedules and searches
     from labkit.runs.schedules.experiment import Experiment as Experiment
     from labkit.runs.schedules.world import World as World
     from labkit.nodes.handles.schedule_step import ScheduleStep as ScheduleStep
@@ -133,23 +158,14 @@ if TYPE_CHECKING:
     from labkit.reports.shrinking.shrink import counterexample as counterexample
     from labkit.reports.shrinking.shrink import replay_steps as replay_steps
     from labkit.reports.counterexample import Counterexample as Counterexample
-
-    # The message of a failure
-    from labkit.testing.verdicts.assertions import monitored as monitored
-    from labkit.support.state.mismatch import mismatch as mismatch
-    from labkit.nodes.plain_data.plain_text import counted as counted
     from labkit.nodes.plain_data.plain_text import differences as differences
     from labkit.nodes.plain_data.plain_text import words as words
     from labkit.support.state.text.fitting import readable as readable
     from labkit.support.state.text.styles import brief as brief
     from labkit.support.state.text.strings import cut as cut
-    from labkit.support.state.conflicts import Mark as Mark
     from labkit.testing.verdicts.judges import subjects_of as subjects_of
     from labkit.testing.verdicts.error_attribution import COPY_NOTE as COPY_NOTE
     from labkit.reports.background import Background as Background
-
-    # Node state
-    from labkit.support.state.declaration import Show as Show
     from labkit.support.state.declaration import Snapshot as Snapshot
     from labkit.support.state.values.snapshot_types import Text as Text
     from labkit.support.state.replica_rows import Replica as Replica
@@ -159,11 +175,6 @@ if TYPE_CHECKING:
     from labkit.support.state.tables import Comparison as Comparison
     from labkit.support.state.conflicts import Moment as Moment
     from labkit.support.state.conflicts import evidence_for as evidence_for
-
-    # Explainers
-    from labkit.testing.verdicts.broken_rule import BrokenRule as BrokenRule
-    from labkit.reports.recording.run_step import RunStep as RunStep
-    from labkit.testing.verdicts.cases import describe_step as describe_step
     from labkit.reports.formatted_step import FormattedStep as FormattedStep
     from labkit.reports.formatted_step import Results as Results
     from labkit.reports.effect_lines import Describer as Describer
@@ -171,34 +182,19 @@ if TYPE_CHECKING:
     from labkit.reports.effect_lines import skipped_effects as skipped_effects
     from labkit.reports.effect_lines import skipped_note as skipped_note
     from labkit.nodes.inspection.tracebacks import origin as origin
-
-    # Demonstrations
     from labkit.course.study.demonstrations import Outcome as Outcome
     from labkit.course.study.demonstrations import reveal_from as reveal_from
-    from labkit.course.study.scripted_runs import scripted as scripted
     from labkit.course.study.scripted_runs import Scripted as Scripted
     from labkit.course.study.scripted_runs import Step as Step
     from labkit.nodes.handles.stops import report as report
-    from labkit.nodes.handles.stops import ignored as ignored
     from labkit.course.study.guesses import read_guess as read_guess
     from labkit.course.study.scorecard import Scorecard as Scorecard
     from labkit.course.study.scorecard import Figures as Figures
     from labkit.course.study.scorecard import measuring as measuring
-    from labkit.course.files.datasets import dataset_path as dataset_path
     from labkit.course.files.datasets import one_way_ms as one_way_ms
     from labkit.notebook.shell import notebook_shell as notebook_shell
     from labkit.notebook.shell import cell_id as cell_id
-
-    # Tours
-    from labkit.course.tour.run import Run as Run
-    from labkit.course.tour.run import Batch as Batch
-    from labkit.course.tour.failure import StepFailed as StepFailed
-    from labkit.course.tour.run import one_per_link as one_per_link
-
-    # Real processes
     from labkit.cluster.processes.process import ClusterError as ClusterError
-    from labkit.cluster.recording import Recording as Recording
-    from labkit.cluster.recording import load_recording as load_recording
     from labkit.testing.running.running_cluster import has_processes as has_processes
     from labkit.testing.running.running_cluster import close_cluster as close_cluster
     from labkit.testing.running.running_cluster import on_next_cluster as on_next_cluster
@@ -209,21 +205,15 @@ if TYPE_CHECKING:
     from labkit.cluster.processes.idle import when_idle as when_idle
     from labkit.cluster.processes.ray_refusals import WITHOUT as WITHOUT
     from labkit.cluster.tasks import measure as measure
-    from labkit.command.serve import Service as Service
-
-    # Labs and the learner's source code
     from labkit.course.files.lab_contents import Lab as Lab
     from labkit.course.files.lab import lab_of as lab_of
-    from labkit.support.errors import CourseError as CourseError
     from labkit.course.files.strict import is_strict as is_strict
     from labkit.course.files.lab_package import lab_package as lab_package
-    from labkit.loading.bundle import Bundle as Bundle
     from labkit.loading.sections import Section as Section
     from labkit.loading.bundle import base_module as base_module
     from labkit.loading.loaded import loading as loading
     from labkit.loading.bundle import module_from as module_from
     from labkit.nodes.inspection.tracebacks import is_given as is_given
-    from labkit.course.program.current import current_bundle as current_bundle
     from labkit.course.program.progress_file import kept as kept
     from labkit.course.program.answers import program as program
 

@@ -1,12 +1,11 @@
 """The two pages of the API reference list each public name, and no internal module."""
 
 import re
-from importlib import import_module
 from pathlib import Path
 
 import pytest
 
-from grading.authoring.reference import PUBLIC_MODULES, reference
+from grading.authoring.reference import documented_groups, reference
 
 DOCS = Path(__file__).parents[2] / "docs"
 PAGES = {name: (DOCS / name).read_text(encoding="utf-8") for name in ("kit.md", "kit_authors.md")}
@@ -27,8 +26,12 @@ def test_the_reference_matches_the_docstrings():
 
 
 def test_the_reference_lists_each_public_name_once():
-    public = [(module, name) for module in PUBLIC_MODULES for name in import_module(module).__all__]
+    public = [(group.module, name) for group in documented_groups() for name in group.origins]
     assert sorted(found for page in PAGES.values() for found in listed(page)) == sorted(public)
+
+
+def test_the_reference_stays_short_enough_to_read():
+    assert sum(len(group.origins) for group in documented_groups()) <= 160
 
 
 def test_the_page_for_students_needs_nothing_from_the_module_for_authors():

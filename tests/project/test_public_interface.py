@@ -1,7 +1,9 @@
 """Labs, notebooks, the skeleton and the manual use only the four public modules of the kit."""
 
+import inspect
 import json
 import re
+from collections import defaultdict
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -9,7 +11,8 @@ from pathlib import Path
 import pytest
 
 import labkit
-from grading.authoring.reference import PUBLIC_MODULES
+from grading.authoring.reference import PUBLIC_MODULES, UNDOCUMENTED, documented_groups
+from labkit.support.interpreter.lazy_exports import exports_of
 
 ROOT = Path(__file__).parents[2]
 FROM_IMPORT = re.compile(r"\bfrom (labkit[\w.]*) import (\([^)]*\)|[\w ,*]+)")
@@ -25,10 +28,12 @@ PLACES = {
 }
 ABOUT_INTERNALS = {"docs/upgrading.md", "docs/updating.md", "docs/jupyter.md"}
 """These pages name the old import paths, and the modules that Jupyter's settings refer to."""
+DOCUMENTED = {f"{group.module}.{name}" for group in documented_groups() for name in group.origins}
+EXPORTED = {f"{module}.{name}" for module in PUBLIC_MODULES for name in import_module(module).__all__}
 
 
-def internal_uses(text):
-    """Yield each dotted path in `text` that leads to something other than a public name."""
+def internal_uses(text, public=EXPORTED):
+    """Yield each dotted path in `text` that leads to something other than a `public` name."""
     paths = [
         f"{module}.{alias.split()[0]}"
         for module, names in FROM_IMPORT.findall(re.sub(r"  # .*", "", text))
@@ -36,17 +41,17 @@ def internal_uses(text):
         if alias.strip(" \n*")
     ]
     paths += [path for path in DOTTED_PATH.findall(text) if not FILE_NAME.fullmatch(path)]
-    yield from (path for path in dict.fromkeys(paths) if not is_public(path))
+    yield from (path for path in dict.fromkeys(paths) if not is_public(path, public))
 
 
-def is_public(path):
+def is_public(path, public):
     module, _, name = path.rpartition(".")
     if path in PUBLIC_MODULES:
         return True
     if module in PUBLIC_MODULES:
-        return name in import_module(module).__all__
+        return path in public
     is_submodule = (ROOT / module.replace(".", "/")).with_suffix(".py").exists()
-    return not is_submodule and is_public(module)  # a member of a public class, such as labkit.System.of
+    return not is_submodule and is_public(module, public)  # a member of a class, as in labkit.System.of
 
 
 def strings_in(value):
@@ -92,6 +97,41 @@ def test_only_public_names_are_used(place):
     assert any("from labkit" in text for text in texts.values())
     found = {name: list(internal_uses(text)) for name, text in texts.items() if name not in ABOUT_INTERNALS}
     assert {name: paths for name, paths in found.items() if paths} == {}
+
+
+@pytest.mark.parametrize("place", ["manual", "skeleton", "notebooks"])
+def test_readers_are_shown_only_documented_imports(place):
+    texts = {name: text for name, text in texts_in(place).items() if name not in ABOUT_INTERNALS}
+    found = {name: list(internal_uses(text, DOCUMENTED)) for name, text in texts.items()}
+    assert {name: paths for name, paths in found.items() if paths} == {}
+
+
+def test_a_name_for_the_courses_own_labs_is_exported_but_not_documented():
+    source = "from labkit.testing import Program, kept"
+    assert list(internal_uses(source)) == []
+    assert list(internal_uses(source, DOCUMENTED)) == ["labkit.testing.kept"]
+
+
+@pytest.mark.parametrize("page", ["docs/making_a_lab.md", "docs/lab_reference.md"])
+def test_the_guides_for_authors_mention_only_documented_names(page):
+    documented, exported = ({path.rpartition(".")[2] for path in paths} for paths in (DOCUMENTED, EXPORTED))
+    code = " ".join(re.findall(r"(?s)```.*?```|`[^`\n]+`", texts_in("manual")[page]))
+    mentioned = set(re.findall(r"(?<![\w.])\w+", code)) & exported
+    assert mentioned - documented <= {"program"}  # the parameter of a check
+
+
+@pytest.mark.parametrize("module", PUBLIC_MODULES[1:])
+def test_the_undocumented_names_are_the_last_group(module):
+    titles = re.findall(r"(?m)^    # (.+)", inspect.getsource(import_module(module)))
+    assert titles.index(UNDOCUMENTED) == len(titles) - 1
+
+
+def test_no_name_has_two_meanings():
+    origins = defaultdict(set)
+    for module in PUBLIC_MODULES:
+        for name, origin in exports_of(import_module(module)).items():
+            origins[name].add(origin)
+    assert {name: modules for name, modules in origins.items() if len(modules) > 1} == {}
 
 
 @pytest.mark.slow

@@ -17,7 +17,7 @@ Read ``script`` and ``run``, which authors use, then ``start``, ``live``, ``step
 from labkit.course.tour.failure import StepFailed
 from labkit.course.tour.run import Batch, Run, one_per_link
 from labkit.course.tour.start import Tour
-from labkit.figures.guide import counted, duration
-from labkit.nodes.plain_data.plain_text import listed
+from labkit.figures.guide import duration
+from labkit.nodes.plain_data.plain_text import counted, listed
 
 __all__ = ["Batch", "Run", "StepFailed", "Tour", "counted", "duration", "listed", "one_per_link"]

@@ -11,10 +11,9 @@ from labkit.figures.cards import Card, CardColumn, legend_of
 from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
 from labkit.figures.diagrams.picture import LegendEntry
 from labkit.figures.diagrams.scene import Arrow, Scene, SceneEvent, Span
-from labkit.figures.guide import counted
 from labkit.figures.ring import ring
 from labkit.figures.theme import SOFT, on_dark
-from labkit.nodes.plain_data.plain_text import listed
+from labkit.nodes.plain_data.plain_text import counted, listed
 
 WIDTH = 840
 LANES_WIDTH_MIN = 460

@@ -28,15 +28,16 @@ def words(value: Any) -> str:
     return repr(value)
 
 
-def counted(number: int, noun: str) -> str:
-    """Format a count with its noun: ``1 message``, ``2 messages``, ``3 crashes``.
+def counted(number: int, noun: str, plural: str = "") -> str:
+    """Format a count with its noun. By default, the plural adds "es" after h or s, and otherwise "s".
 
-    The plural adds "es" after h or s, and otherwise "s", so it does not suit nouns like "epoch" or "entry".
+    >>> counted(1, "vote"), counted(1200, "crash"), counted(2, "entry", "entries")
+    ('1 vote', '1,200 crashes', '2 entries')
     """
     if number == 1:
         return f"{number} {noun}"
-    plural_ending = "es" if noun[-1] in "hs" else "s"
-    return f"{number} {noun}{plural_ending}"
+    ending = "es" if noun[-1] in "hs" else "s"
+    return f"{number:,} {plural or noun + ending}"
 
 
 def differences(got: Collection[object], wanted: Collection[object]) -> str:
