@@ -79,7 +79,7 @@ def _homes_without_work(folder: Path) -> list[Path]:
     return [*shared, *(home for home in readable if not has_course_file([home]))]
 
 
-def lab_of(upload: Upload, labs: Mapping[str, CourseLab]) -> CourseLab | None:
+def lab_of_upload(upload: Upload, labs: Mapping[str, CourseLab]) -> CourseLab | None:
     """Return the lab that a notebook or archive is for. An unreadable file is identified by its path."""
     is_readable = not content(upload).problem
     if is_readable:

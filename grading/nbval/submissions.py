@@ -25,7 +25,7 @@ from grading.lms.collecting.upload_details import content
 from grading.lms.downloads.files import Content
 from grading.nbval.files import NO_FILE, is_regular, on_disk
 from grading.nbval.student_files import ClassFolder, Student
-from grading.nbval.students import lab_of
+from grading.nbval.students import lab_of_upload
 from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX
 from labkit.course.program.projects.missing_program import may_be_program
 
@@ -137,7 +137,7 @@ class _NotebookTriage(NamedTuple):
 def _triage_notebooks(student: Student, labs: Mapping[str, CourseLab], only: str) -> _NotebookTriage:
     triage = _NotebookTriage(gradable_by_lab={}, lab_ids=set(), problems=[], notes=[], unread_labs=set())
     for path, upload in student.notebooks().items():
-        lab = lab_of(upload, labs)
+        lab = lab_of_upload(upload, labs)
         if only and lab and lab.id != only:
             continue
         if lab:

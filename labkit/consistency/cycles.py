@@ -1,4 +1,4 @@
-"""Dependencies between transactions, and dependency cycles. Some names call a cycle a `circle`."""
+"""Dependencies between transactions, and dependency cycles."""
 
 from itertools import pairwise
 from typing import Any, NamedTuple
@@ -35,13 +35,13 @@ class UnreadAppend(Dependency):
 EdgePath = tuple[Dependency, ...]  # a path or cycle, as its edges in order
 
 
-def anomaly_of(circle: EdgePath) -> str:
+def anomaly_of(cycle: EdgePath) -> str:
     """Return the cycle's anomaly name, as used by Adya and Elle. Real-time edges do not affect the name.
 
     G0 is a write cycle, and G1c is circular information flow. The others have anti-dependencies: read skew is
     an example of G-single, and write skew of G2.
     """
-    kinds = [edge.kind for edge in circle]
+    kinds = [edge.kind for edge in cycle]
     if "rw" not in kinds:
         return "G1c" if "wr" in kinds else "G0"
     if kinds.count("rw") == 1:

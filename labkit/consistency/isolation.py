@@ -37,7 +37,7 @@ LEVELS = ("read uncommitted", "read committed", "snapshot isolation", "serializa
 
 
 @dataclass(frozen=True, slots=True)
-class Circle(Contradiction):
+class DependencyCycle(Contradiction):
     """A violation that is a dependency cycle. `edges` lists its dependencies in order."""
 
     edges: EdgePath = ()
@@ -104,7 +104,8 @@ def _violation(cycle: _ForbiddenCycle, level: str, operations: list[Operation]) 
 
     by_number = {op.id + 1: op for op in operations}
     core = [by_number[edge.before] for edge in cycle.edges]
-    return Judgement("violation", sentence, Circle(sentence, core, judged=len(operations), edges=cycle.edges))
+    contradiction = DependencyCycle(sentence, core, judged=len(operations), edges=cycle.edges)
+    return Judgement("violation", sentence, contradiction)
 
 
 def _with_valid_reads(transactions: Transactions, level: str) -> Transactions:

@@ -26,12 +26,17 @@ from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.support.state import diff, state_change
 from labkit.support.state.declaration import Snapshot
-from labkit.support.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, readable, short_form_of
+from labkit.support.state.text import (
+    MESSAGE_MAX,
+    SHORT_MAX,
+    VALUE_MAX,
+    comma_separated,
+    fits,
+    readable,
+    short_form_of,
+)
 from labkit.support.state.text import brief as brief
 from labkit.support.state.text import cut as cut
-from labkit.support.state.text import (
-    listed as comma_separated,
-)
 from labkit.support.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
 PATHS_MAX = 3

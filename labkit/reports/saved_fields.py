@@ -12,8 +12,8 @@ from labkit.support.state.declaration import Snapshot
 from labkit.support.state.replica_fields import is_saved
 from labkit.support.state.text import (
     VALUE_MAX,
+    comma_separated,
     fits,
-    listed,
     readable,
 )
 from labkit.support.state.values import MISSING, Text, is_unchanged
@@ -37,7 +37,7 @@ def saved_fields(
     changed = [name for name, value in fields.items() if not is_unchanged(storage.get(name, MISSING), value)]
     if fields and not changed:
         note = "unchanged" if len(fields) == 1 else "all unchanged"
-        return [f"{listed(map(Text, fields), VALUE_MAX)} ({note})"]
+        return [f"{comma_separated(map(Text, fields), VALUE_MAX)} ({note})"]
 
     shown = changed[:FIELDS_MAX]
     texts = [

@@ -37,7 +37,7 @@ from labkit.course.program.answers import earlier_labs
 from labkit.course.program.earlier_cells import used_answers
 from labkit.course.update.course_files import learners_files
 from labkit.course.update.notes import lab_of_notes, notes_for
-from labkit.course.update.unreleased import lab_of
+from labkit.course.update.unreleased import lab_of_file
 from labkit.support.errors import CourseError
 
 NEEDS_FILE = "needs.toml"
@@ -249,7 +249,9 @@ def _require_no_secrets(folder: Path, labs: Mapping[str, CourseLab], files: Mapp
 def _require_current_imports(folder: Path, labs: Mapping[str, CourseLab], files: Mapping[str, Path]) -> None:
     """Raise CourseError if a lab, such as the instructor's own, imports something that this kit lacks."""
     for lab in labs.values():
-        modules = [path for name, path in files.items() if lab_of(name) == lab.id and path.suffix == ".py"]
+        modules = [
+            path for name, path in files.items() if lab_of_file(name) == lab.id and path.suffix == ".py"
+        ]
         missing = missing_import_in(modules, lab.lab.folder)
         if missing := missing or missing_import_in(sorted(lab.own.rglob("source*.py")), lab.own):
             error_class = (

@@ -20,7 +20,7 @@ from labkit.course.files.folder import lab_folders
 from labkit.course.update.course_files import learners_files
 from labkit.course.update.notes import lab_of_notes
 from labkit.course.update.record import WHOLE_FILE, UpdateRecord, read_record
-from labkit.course.update.unreleased import lab_of
+from labkit.course.update.unreleased import lab_of_file
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ def lab_ids(course: Path) -> set[str]:
 
 def _is_compared(name: str, common_labs: set[str]) -> bool:
     """Whether a file can count as changed: it is not generated, and its lab, if any, is in both versions."""
-    lab = lab_of(name)
+    lab = lab_of_file(name)
     if lab and lab not in common_labs:
         return False
     file_name = Path(name).name

@@ -31,7 +31,7 @@ def use_answers(*exercises: str) -> None:
         for cell in cells:
             recorder.note(cell.source, cell.id, is_in_notebook=False)
         _execute([cell.source for cell in cells], f"exercise {exercise}")
-    print("; ".join(f"{_listed(ids)}: {origin}" for origin, ids in by_origin.items()))
+    print("; ".join(f"{_range_or_list(ids)}: {origin}" for origin, ids in by_origin.items()))
     has_unsolved = answers.NOBODY in by_origin
     if has_unsolved:
         print("Solve the missing exercises in this lab's earlier notebooks first: the checks here need them.")
@@ -52,7 +52,7 @@ def earlier_lab(id: str, *, quiet: bool = False) -> types.ModuleType:
     if unsolved and not quiet:
         noun, pronoun = ("exercises", "them") if len(unsolved) > 1 else ("exercise", "it")
         print(
-            f"This lab builds on {noun} {_listed(unsolved)}. "
+            f"This lab builds on {noun} {_range_or_list(unsolved)}. "
             f"Solve {pronoun} first, or install the reference solutions (see labs/README.md)."
         )
     return base_module(answers.program(lab), id)
@@ -70,10 +70,10 @@ def _execute(sources: list[str], name: str) -> None:
             list(run_statements(name, source, choices, selection.needed, shell.user_ns))  # ignore errors
 
 
-def _listed(ids: list[str]) -> str:
+def _range_or_list(ids: list[str]) -> str:
     """Format three or more consecutive exercise ids as a range. Format any other ids as a list.
 
-    >>> _listed(["9.1", "9.2", "9.3"]), _listed(["9.1", "9.3"])
+    >>> _range_or_list(["9.1", "9.2", "9.3"]), _range_or_list(["9.1", "9.3"])
     ('9.1 to 9.3', '9.1, 9.3')
     """
     numbers = [int(exercise.split(".")[1]) for exercise in ids]

@@ -26,7 +26,7 @@ from labkit.course.update.notebook_plan import ReleasedNotebook
 from labkit.course.update.notebooks import write_changes
 from labkit.course.update.notices import Notice
 from labkit.course.update.record import read_record
-from labkit.course.update.unreleased import files_to_restore, lab_of
+from labkit.course.update.unreleased import files_to_restore, lab_of_file
 from labkit.support.errors import CourseError
 
 
@@ -125,11 +125,11 @@ def _files_to_copy(course: Path, folder: Path) -> dict[str, Path]:
     omits come from the installed course if the learner's copies of them are incomplete or too old.
     """
     if must_keep_handout(course, folder):  # only repair: `folder` is from a handout, and `course` is not
-        delivered_labs = {lab_of(name) for name in read_record(folder).delivered}
+        delivered_labs = {lab_of_file(name) for name in read_record(folder).delivered}
         return files_to_restore(learners_files(course), folder, apart_from=delivered_labs)
     sources = learners_files(course)
     if is_handout(course):
-        handout_labs = set(map(lab_of, sources))
+        handout_labs = set(map(lab_of_file, sources))
         repairs = files_to_restore(
             learners_files(installed_course()), folder, apart_from=handout_labs, are_old=has_old_labs(folder)
         )

@@ -37,7 +37,7 @@ from labkit.course.update.notes import lab_of_notes
 from labkit.course.update.notices import Notice
 from labkit.course.update.old_imports import code_files, migrated_file, migrated_notebook, renames_for
 from labkit.course.update.record import WHOLE_FILE, UpdateRecord, early_digests, is_newer, read_record
-from labkit.course.update.unreleased import lab_of
+from labkit.course.update.unreleased import lab_of_file
 from labkit.nodes.plain_data.plain_text import counted
 
 BACKUPS = Path(".labkit", "backups")
@@ -46,7 +46,7 @@ NAMES_MAX = 3
 DISK_FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 _NO_LAB = ""
-"""The result of ``lab_of`` for a file outside the labs' folders, such as "labs/README.md"."""
+"""The result of ``lab_of_file`` for a file outside the labs' folders, such as "labs/README.md"."""
 
 
 class FolderUpdate:
@@ -225,7 +225,7 @@ class FolderUpdate:
 
     def _migrate_own_files(self) -> Iterator[Notice]:
         """Replace the old imports in the learner's own modules and notebooks, in the updated labs."""
-        labs = {"/".join(name.split("/")[:2]) for name in self.sources if lab_of(name)}
+        labs = {"/".join(name.split("/")[:2]) for name in self.sources if lab_of_file(name)}
         for lab in sorted(labs):
             renames = self._renames(lab)
             for path in code_files(self.folder / lab):
@@ -292,10 +292,10 @@ def _without_omitted_labs(
     """
     handout_labs = _lab_ids(handout)
     omitted_labs = _lab_ids(folder) - handout_labs
-    repaired_labs = set(map(lab_of, sources)) - {*handout_labs, _NO_LAB}
-    updated = [name for name in names if lab_of(name) in {*handout_labs, _NO_LAB}]
+    repaired_labs = set(map(lab_of_file, sources)) - {*handout_labs, _NO_LAB}
+    updated = [name for name in names if lab_of_file(name) in {*handout_labs, _NO_LAB}]
     updated += [
-        name for name in names if lab_of(name) in repaired_labs and not name.endswith("/answers.json")
+        name for name in names if lab_of_file(name) in repaired_labs and not name.endswith("/answers.json")
     ]
     # A lab's notes, such as "labs/notes/09_raft.md", are outside its folder, so they need their own test.
     return [name for name in updated if lab_of_notes(name) not in omitted_labs]

@@ -15,10 +15,10 @@ from labkit.course.program.answers import earlier_labs
 from labkit.course.update.notes import notes_for
 
 
-def lab_of(name: str) -> str:
+def lab_of_file(name: str) -> str:
     """The number of the lab that a course file belongs to, or "" for a shared file.
 
-    >>> lab_of("labs/04_primary_backup/given.py"), lab_of("labs/README.md")
+    >>> lab_of_file("labs/04_primary_backup/given.py"), lab_of_file("labs/README.md")
     ('04', '')
     """
     match = re.match(r"labs/(\d\d)_[^/]*/", name)
@@ -38,7 +38,7 @@ def files_to_restore(
     pages in ``labs/notes/`` that these labs link to.
     """
     unvisited_labs = _files_by_lab(installed, apart_from)
-    present = {lab_of(f"labs/{path.name}/") for path in folder.glob("labs/*")}
+    present = {lab_of_file(f"labs/{path.name}/") for path in folder.glob("labs/*")}
     pending = sorted(present & unvisited_labs.keys())
 
     to_copy: dict[str, Path] = {}
@@ -59,7 +59,7 @@ def files_to_restore(
 def _files_by_lab(installed: Mapping[str, Path], apart_from: Collection[str]) -> dict[str, dict[str, Path]]:
     labs: dict[str, dict[str, Path]] = {}
     for name, path in installed.items():
-        lab_id = lab_of(name)
+        lab_id = lab_of_file(name)
         if lab_id and lab_id not in apart_from:
             labs.setdefault(lab_id, {})[name] = path
     return labs

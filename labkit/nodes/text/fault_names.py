@@ -42,10 +42,10 @@ def fault_counts(faults: Mapping[str, int]) -> str:
     >>> fault_counts({"late": 22, "crash": 1, "stale state": 2})
     '1 crash, 22 delayed messages, 2 × stale state'
     """
-    return ", ".join(_counted(kind, count) for kind, count in sorted(faults.items()))
+    return ", ".join(_fault_count(kind, count) for kind, count in sorted(faults.items()))
 
 
-def _counted(kind: str, count: int) -> str:
+def _fault_count(kind: str, count: int) -> str:
     if kind not in NAMES:
         return f"{count:,} × {kind}"
     singular_name, plural_name = NAMES[kind]

@@ -23,7 +23,7 @@ from labkit.runs.simulator.injections import FAULTS, MESSAGE_FAULTS, Injected
 from labkit.runs.simulator.interception import INTERCEPTION, Rule
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.runs.simulator.simulation import LATE_COPY
-from labkit.support.state.text import brief, listed
+from labkit.support.state.text import brief, comma_separated
 from labkit.support.state.text import cut as truncate
 from labkit.support.state.values import Text
 
@@ -237,7 +237,7 @@ def _intercepted_messages(rule: Rule) -> str:
     """Name the classes of the messages that a rule has selected."""
     counts = Counter(type(message).__name__ for _, _, message in rule.messages)
     named = [Text(f"{count} {name}") for name, count in counts.items()]
-    return f" ({listed(named, AFFECTED_MAX)})" if named else ""
+    return f" ({comma_separated(named, AFFECTED_MAX)})" if named else ""
 
 
 def milliseconds(time_us: int | None) -> str:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.reports.effect_lines import skipped_note
 from labkit.reports.recording.run_step import Applied, RunStep
-from labkit.support.state.text import brief, listed
+from labkit.support.state.text import brief, comma_separated
 from labkit.support.state.values import Text
 
 LOSSES_SHOWN = 2
@@ -80,6 +80,6 @@ def _loss_notes(step: RunStep) -> Iterator[str]:
     classes = list(receivers)
     for name in classes[:LOSSES_SHOWN]:
         nodes = [Text(node) for node in sorted(set(receivers[name]))]
-        yield f"LOST: its {name} to {listed(nodes, NOTE_VALUE_MAX)}"
+        yield f"LOST: its {name} to {comma_separated(nodes, NOTE_VALUE_MAX)}"
     if others := sum(len(receivers[name]) for name in classes[LOSSES_SHOWN:]):
         yield f"LOST: {counted(others, 'other message')}"

@@ -14,7 +14,7 @@ votes: removed 'n1'; added 'n2'
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from labkit.support.state.text import listed, text
+from labkit.support.state.text import comma_separated, text
 from labkit.support.state.values import MISSING, Path, is_unchanged
 
 
@@ -40,9 +40,9 @@ class StateChange(NamedTuple):
         if self.is_items:
             parts = []
             if self.old:
-                parts.append(f"removed {listed(self.old, limit)}")
+                parts.append(f"removed {comma_separated(self.old, limit)}")
             if self.new:
-                parts.append(f"added {listed(self.new, limit)}")
+                parts.append(f"added {comma_separated(self.new, limit)}")
             return f"{self.name}: " + "; ".join(parts)
         if self.old is MISSING:
             return f"{self.name} = {text(self.new, limit)}"

@@ -4,7 +4,7 @@
 [0, 1, … 96 more, 98, 99]
 >>> print(brief("not found"))  # for a sentence or a table cell, without needless quotes
 not found
->>> print(listed(["a", "b"], 20))  # without brackets
+>>> print(comma_separated(["a", "b"], 20))  # without brackets
 'a', 'b'
 >>> print(cut("abcdefghijklmnop", 9))  # a string that is already formatted
 abcd…mnop
@@ -20,7 +20,7 @@ from labkit.support.state.text.fitting import fits, ordered, readable
 from labkit.support.state.text.groups import POSITIONAL_MAX
 from labkit.support.state.text.limits import LEVELS_MAX, MESSAGE_MAX, SHORT_MAX, UNLIMITED, VALUE_MAX
 from labkit.support.state.text.strings import cut, cut_message, printable
-from labkit.support.state.text.styles import brief, listed, text
+from labkit.support.state.text.styles import brief, comma_separated, text
 
 __all__ = [
     "LEVELS_MAX",
@@ -31,10 +31,10 @@ __all__ = [
     "UNNAMED",
     "VALUE_MAX",
     "brief",
+    "comma_separated",
     "cut",
     "cut_message",
     "fits",
-    "listed",
     "ordered",
     "printable",
     "readable",

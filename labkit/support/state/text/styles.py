@@ -6,7 +6,7 @@ All three functions wrap ``readable``, which is like ``repr`` but shortens its r
 n1
 >>> print(text("n1"))  # with quotes, for the debugger
 'n1'
->>> print(listed(["n1", "n2"], 20))  # no brackets, to follow a word such as "added"
+>>> print(comma_separated(["n1", "n2"], 20))  # no brackets, to follow a word such as "added"
 'n1', 'n2'
 """
 
@@ -58,6 +58,6 @@ def text(value: Any, limit: int = SUMMARY_MAX) -> str:
     return readable(value, limit, is_exact=limit > SUMMARY_MAX)
 
 
-def listed(items: Iterable[Any], limit: int) -> str:
+def comma_separated(items: Iterable[Any], limit: int) -> str:
     """Format items with commas between them, and no brackets around them."""
     return readable(list(items), limit + len("[]"), is_exact=limit > SUMMARY_MAX)[1:-1]
