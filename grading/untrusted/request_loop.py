@@ -27,7 +27,6 @@ from labkit.loading.mistakes import blocking
 from labkit.loading.sections import Section
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import HostedProgram
-from labkit.nodes.history import judging_first_steps
 from labkit.support.interpreter.simulated_time import JumpedTime
 from labkit.testing.verdicts.inspector import Inspector
 
@@ -71,7 +70,7 @@ def run(
         node = ServedNode(HostedProgram(loaded.namespace), LeftoverState(loaded.namespace), problems)
         timeout_message = "; ".join(loaded.problems) if timed_out else None
         gc.freeze()  # so that the collection before each run does not scan the program
-        with stops.muted(), judging_first_steps():  # as in a check at home (``trials.activated``)
+        with stops.under_check():
             serve(channel, node, stopwatch, timeout_message)
 
 

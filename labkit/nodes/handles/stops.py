@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 
+from labkit.nodes.history import judging_first_steps
 from labkit.nodes.text.exception_text import exercise_id_in_stub_error
 
 
@@ -68,6 +69,13 @@ def muted() -> Iterator[None]:
         yield
     finally:
         is_muted.reset(token)
+
+
+@contextmanager
+def under_check() -> Iterator[None]:
+    """Run a program for a check, which shows the failures itself, and also judges the start of a run."""
+    with muted(), judging_first_steps():
+        yield
 
 
 @contextmanager

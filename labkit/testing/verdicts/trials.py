@@ -21,7 +21,6 @@ from labkit.loading.mistakes.own_nodes import NodeWatcher
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.handle import Handle
 from labkit.nodes.handles.program import Program, unwritten_exercises
-from labkit.nodes.history import judging_first_steps
 from labkit.nodes.message import NodeId
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime
@@ -138,7 +137,7 @@ def activated(trial: Trial) -> Iterator[Trial]:
     random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
-        with stops.muted(), judging_first_steps():
+        with stops.under_check():
             yield trial
     finally:
         _trial.reset(token)
