@@ -72,7 +72,6 @@ class Cluster:
     - Each millisecond of scenario time (timers, delays and ``now_ms``) lasts `time_scale` real milliseconds.
     - `classes` gives the message classes used to decode the trace, by default those of the program.
     - `address` connects to an existing Ray cluster instead of starting one.
-    - After `end_ms`, no handler but ``on_start`` begins, and no operation counts.
     """
 
     _starts_at_once = True
@@ -90,7 +89,6 @@ class Cluster:
         time_scale: float = 1.0,
         classes: Mapping[str, type] | None = None,
         address: str | None = None,
-        end_ms: float = math.inf,
     ) -> None:
         if isinstance(program, Bundle):
             program = from_source(program, system)
@@ -126,14 +124,8 @@ class Cluster:
         self.faults = self._watch.faults
         self.used_at = time.monotonic()
         """When the cluster was last given a command, awaited or observed, by ``time.monotonic``."""
-        try:
-            if end_ms < math.inf:
-                self._fleet.end_at(end_ms * 1000 * time_scale)
-            if self._starts_at_once:
-                self._fleet.start()
-        except BaseException:
-            self._fleet.close()
-            raise
+        if self._starts_at_once:
+            self._fleet.start()
 
     # -- inspection -----------------------------------------------------------------------------
 

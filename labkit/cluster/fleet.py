@@ -168,7 +168,19 @@ class Fleet:
         self._unstarted |= starting
 
     def start(self, *ids: NodeId) -> None:
-        """Start those of these members (by default, of all) that are waiting for it."""
+        """Start those of these members (by default, of all) that are waiting for it.
+
+        If the fleet's first start fails, it is closed. After a failed restart, the other members continue.
+        """
+        is_first_start = self._startup_us is None
+        try:
+            self._start_waiting(ids)
+        except BaseException:
+            if is_first_start:
+                self.close()
+            raise
+
+    def _start_waiting(self, ids: tuple[NodeId, ...]) -> None:
         waiting = [member_id for member_id in ids or self._unstarted if member_id in self._unstarted]
         if not waiting or not self._finalizer.alive:
             return

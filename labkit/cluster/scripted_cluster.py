@@ -45,7 +45,7 @@ class Period(NamedTuple):
 
 
 class ScriptedCluster(Cluster):
-    """A cluster whose members start at the first wait. `on_progress` is told what it is doing."""
+    """A cluster whose members start at the first wait. `on_progress` receives the current activity."""
 
     _starts_at_once = False
 
@@ -58,7 +58,6 @@ class ScriptedCluster(Cluster):
         self._periods: list[Period] = []
         self._follows_real_time = False  # from ``finish`` on
         self._watch.retime = self._scenario_us
-        self.has_waited = False
         self.state_reads = 0
         """How often the nodes' state has been read. Two reads never show the same instant."""
 
@@ -77,6 +76,11 @@ class ScriptedCluster(Cluster):
         if self._follows_real_time:
             return self._scenario_us(self._fleet.now_us())
         return round(self._waited_ms * 1000 * self.time_scale)
+
+    @property
+    def has_waited(self) -> bool:
+        """Whether the script has let any time pass."""
+        return bool(self._periods)
 
     def _resume_clock(self) -> None:
         self._periods.append(Period(self._fleet.now_us(), self.now_us))
@@ -102,7 +106,6 @@ class ScriptedCluster(Cluster):
         """Like ``run``, but stop once `condition()` is true. It is polled, so it may miss a brief state."""
         if self._follows_real_time:
             raise TypeError("a scheduled action cannot wait after the script has returned. Use run.at")
-        self.has_waited = True
         self._step()
         self._resume_clock()
         while not condition() and self._waited_ms < until_ms and not self._watch.invariants.has_violation:

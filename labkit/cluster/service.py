@@ -46,11 +46,7 @@ class Servers(Fleet):
         super().__init__(
             bundle, system, launcher, "", seed=seed, link=Link(), time_scale=1, classes=program.classes
         )
-        try:
-            self.start()
-        except BaseException:
-            self.close()
-            raise
+        self.start()
 
     def _prepare_request(self, member: LiveMember, machine: str) -> PrepareRequest:
         request = super()._prepare_request(member, machine)
