@@ -26,11 +26,11 @@ from string import Template
 from typing import Any, ClassVar, Protocol
 
 import anywidget
-import IPython
 import traitlets
 from ipywidgets import Widget  # type: ignore[import-untyped]
 
 from labkit.figures.assets import DIAGRAM_SCRIPTS, NO_MATH, TOUR_SCRIPTS, TOUR_STYLES, module, stylesheet
+from labkit.support.shell import cell_id, notebook_shell, request_metadata
 
 VIEW = "application/vnd.jupyter.widget-view+json"
 ANNOUNCE_PLACEHOLDER = '<script type="module">document.dispatchEvent(new Event("lk-place"));</script>'
@@ -253,16 +253,10 @@ def in_jupyterlab() -> bool:
 
     JupyterLab is recognized by the metadata of its execute requests.
     """
-    return "deletedCells" in request_metadata()
+    return "deletedCells" in request_metadata(notebook_shell())
 
 
 # -- Opening and closing widgets -------------------------------------------------------------------
-
-
-def request_metadata() -> dict[str, Any]:
-    """Return what the front end sent with the running cell, such as its ``cellId``."""
-    shell = IPython.get_ipython()
-    return shell.get_parent().get("metadata", {}) if hasattr(shell, "get_parent") else {}
 
 
 def open_in_cell(widget: Widget) -> None:
@@ -270,15 +264,15 @@ def open_in_cell(widget: Widget) -> None:
     for part in _parts(widget):
         part.open()
         _receive_on_this_loop(part)
-    if cell := request_metadata().get("cellId"):
+    shell = notebook_shell()
+    if cell := cell_id(shell):
         _cells_showing[widget].add(cell)
-        shell: Any = IPython.get_ipython()
         shell.events.register("pre_run_cell", _close_replaced)  # IPython ignores a repeated registration
 
 
 def _close_replaced(info: Any) -> None:
     """Close the widgets that are shown only in deleted cells, or in the cell that is about to run again."""
-    replaced_cells = {info.cell_id, *request_metadata().get("deletedCells", ())}
+    replaced_cells = {info.cell_id, *request_metadata(notebook_shell()).get("deletedCells", ())}
     for widget, cells in list(_cells_showing.items()):
         cells.difference_update(replaced_cells)
         if not cells:

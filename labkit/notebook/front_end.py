@@ -7,7 +7,7 @@ save, so no other editor is waited for.
 import time
 from typing import Any
 
-from labkit.notebook.shell import PATH_KEY, notebook_file, notebook_shell, request_metadata
+from labkit.support.shell import PATH_KEY, notebook_file, notebook_shell, request_metadata
 
 SAVE_REQUEST = "labkit_save_request"
 """The type of the kernel's message. The reply arrives as input, since a busy kernel receives nothing else."""

@@ -192,8 +192,8 @@ if TYPE_CHECKING:
     from labkit.course.study.scorecard import Figures as Figures
     from labkit.course.study.scorecard import measuring as measuring
     from labkit.course.files.datasets import one_way_ms as one_way_ms
-    from labkit.notebook.shell import notebook_shell as notebook_shell
-    from labkit.notebook.shell import cell_id as cell_id
+    from labkit.support.shell import notebook_shell as notebook_shell
+    from labkit.support.shell import cell_id as cell_id
     from labkit.cluster.processes.process import ClusterError as ClusterError
     from labkit.testing.running.running_cluster import has_processes as has_processes
     from labkit.testing.running.running_cluster import close_cluster as close_cluster

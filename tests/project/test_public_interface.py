@@ -45,7 +45,7 @@ def internal_uses(text, public=EXPORTED):
 
 
 def is_public(path, public):
-    module, _, name = path.rpartition(".")
+    module = path.rpartition(".")[0]
     if path in PUBLIC_MODULES:
         return True
     if module in PUBLIC_MODULES:

@@ -45,8 +45,8 @@ from labkit.course.study.help import advice_when_stuck
 from labkit.course.study.home_page import update_after_check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import main_file
-from labkit.notebook.shell import notebook_shell
 from labkit.support.interpreter import breakpoints
+from labkit.support.shell import notebook_shell
 from labkit.testing.display.report import Report
 from labkit.testing.display.ticker import Ticker
 from labkit.testing.seeded_runs.simulation_testing import is_on_ray

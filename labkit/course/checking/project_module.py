@@ -25,10 +25,10 @@ from labkit.course.program.projects.project_code import ProjectCode, ProjectErro
 from labkit.course.program.projects.project_file import saved_code
 from labkit.loading.bundle import Bundle
 from labkit.loading.environment.modules import module_of
-from labkit.notebook.shell import notebook_shell
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.namespaces import namespaces_of
 from labkit.support.interpreter.source_files import located_in
+from labkit.support.shell import notebook_shell
 from labkit.testing.own_tests.import_source import FOLDER_ATTRIBUTE
 
 _SITE_FOLDERS = ("site-packages", "dist-packages")

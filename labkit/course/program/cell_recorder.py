@@ -20,7 +20,7 @@ from labkit.course.files.notebook_file import read_notebook
 from labkit.course.program.executed_cells import ExecutedCell
 from labkit.loading.renamed import with_current_imports
 from labkit.loading.sections import Section
-from labkit.notebook.shell import notebook_file, notebook_shell
+from labkit.support.shell import notebook_file, notebook_shell
 
 
 class Recorder:

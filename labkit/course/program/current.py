@@ -25,9 +25,9 @@ from labkit.course.program.projects.project_file import saved_code
 from labkit.loading.bundle import Bundle
 from labkit.loading.loaded import loading
 from labkit.notebook.front_end import NotSaved, save_notebook
-from labkit.notebook.shell import notebook_file, notebook_shell
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.loading_guard import refuse_while_loading
+from labkit.support.shell import notebook_file, notebook_shell
 
 SAVE_AND_CHECK = "Save it with Ctrl+S (Cmd+S on a Mac), and check again."
 

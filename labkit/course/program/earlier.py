@@ -13,7 +13,7 @@ from labkit.course.program.cell_recorder import recorder
 from labkit.loading.analysis.selection import select
 from labkit.loading.bundle import base, base_module
 from labkit.loading.cell_loading import run_statements
-from labkit.notebook.shell import notebook_shell
+from labkit.support.shell import notebook_shell
 
 
 def use_answers(*exercises: str) -> None:

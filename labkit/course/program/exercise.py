@@ -25,8 +25,8 @@ from labkit.course.program.not_run import advice_on_undefined, not_run
 from labkit.course.program.pending import Pending, replace_output
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles import stops
-from labkit.notebook.shell import cell_id, notebook_file, notebook_shell
 from labkit.support.errors import CourseError
+from labkit.support.shell import cell_id, notebook_file, notebook_shell
 from labkit.testing.running import running_cluster
 
 

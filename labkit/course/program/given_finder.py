@@ -7,8 +7,8 @@ from labkit.course.files.cell_kinds import RELEASED_ID
 from labkit.course.files.lab import lab_containing
 from labkit.course.files.location import course_root, is_in_package
 from labkit.nodes.inspection.tracebacks import is_given
-from labkit.notebook.shell import cell_id, notebook_file, notebook_shell, reported_path
 from labkit.support.errors import CourseError
+from labkit.support.shell import cell_id, notebook_file, notebook_shell, reported_path
 
 
 class GivenFinder:

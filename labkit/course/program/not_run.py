@@ -18,7 +18,7 @@ from labkit.course.program.notebook_program import NotebookProgram
 from labkit.loading.analysis.statements import names_defined_by, parsed
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.shell import notebook_file, notebook_shell
+from labkit.support.shell import notebook_file, notebook_shell
 from labkit.testing.display.report import Report
 from labkit.testing.verdicts.check_types import Verdict
 

@@ -42,9 +42,9 @@ from labkit.course.update.files import write
 from labkit.loading.analysis.statements import parsed
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.front_end import NotSaved, save_notebook
-from labkit.notebook.shell import notebook_file, notebook_shell
 from labkit.support.errors import CourseError
 from labkit.support.interpreter import breakpoints
+from labkit.support.shell import notebook_file, notebook_shell
 from labkit.testing.display.outline import PROVISIONAL
 
 LAB_ARGUMENT = re.compile(r"(?:lab ?)?(?P<number>\d\d?)[a-z]?(?:_\w+)?", re.IGNORECASE)

@@ -18,7 +18,7 @@ from urllib.parse import quote
 from labkit.course.files.cell_kinds import is_part
 from labkit.course.study.overview import LabOverview, Overview
 from labkit.nodes.plain_data.plain_text import listed
-from labkit.notebook.shell import in_vs_code
+from labkit.support.shell import in_vs_code
 from labkit.testing.display.outline import PROVISIONAL, PROVISIONAL_MARK
 
 DEFAULT_TITLE = "Distributed systems"

@@ -34,7 +34,7 @@ from labkit.figures.tour import Transcript
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.shell import notebook_shell
+from labkit.support.shell import notebook_shell
 from labkit.testing.running.start_cluster import replace_cluster
 
 FREE_PLAY = "Now break things yourself, below: click a node to kill its process, or a link to cut it."

@@ -30,8 +30,8 @@ from labkit.course.tour.script import Script
 from labkit.figures.tour import narration_html
 from labkit.loading.bundle import Bundle
 from labkit.nodes.plain_data.plain_text import listed
-from labkit.notebook.shell import notebook_shell
 from labkit.support.errors import CourseError
+from labkit.support.shell import notebook_shell
 from labkit.testing.running.running_cluster import has_processes
 
 NO_PROCESSES = "Real processes are disabled or unavailable here."

@@ -20,6 +20,7 @@ from types import FrameType
 from labkit.nodes.inspection.object_text import without_module_numbers
 from labkit.nodes.text.exception_text import read_exception
 from labkit.support.interpreter.source_files import label_of
+from labkit.support.shell import notebook_shell
 from labkit.support.state.text import readable
 
 _INSTALL_FOLDER = Path(__file__).parents[3]
@@ -89,7 +90,7 @@ def report_label(file: str) -> str:
 
 def _cell_name(file: str) -> str:
     """Return a name such as "Cell In[3]" if `file` is a kernel's temporary file for a cell, or else ""."""
-    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    shell = notebook_shell()
     return " ".join(shell.compile.format_code_name(file) or ()) if shell else ""
 
 

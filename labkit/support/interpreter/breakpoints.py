@@ -32,6 +32,7 @@ from typing import Any, NoReturn, TextIO
 from labkit.support.interpreter import running
 from labkit.support.interpreter.interrupts import Interrupt
 from labkit.support.interpreter.source_files import label_of
+from labkit.support.shell import notebook_shell
 
 _WAITING_FUNCTIONS = ("Bdb.trace_dispatch", "Pdb.interaction", "PyDB.do_wait_suspend")
 """The functions in which a paused program waits: under pdb, and under debugpy or PyCharm."""
@@ -267,7 +268,7 @@ def take_warning() -> str:
 
 def jupyter_kernel() -> Any:
     """Return the Jupyter kernel that this process runs, or None."""
-    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    shell = notebook_shell()
     return getattr(shell, "kernel", None)
 
 

@@ -13,7 +13,7 @@ from math import inf
 
 from labkit.figures.assets import module, stylesheet
 from labkit.figures.html_tree import folded
-from labkit.notebook.shell import cell_id, notebook_shell
+from labkit.support.shell import cell_id, notebook_shell
 from labkit.support.state.text import cut_message
 from labkit.testing.display.outline import MARKS, Outline
 from labkit.testing.display.verdict_fields import (

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.debugger.debugger import Debugger
-from labkit.notebook.shell import notebook_shell
+from labkit.support.shell import notebook_shell
 from labkit.testing.display.report import Report
 
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
 from labkit.notebook.front_end import replace_card, show_replaceable
-from labkit.notebook.shell import notebook_shell
+from labkit.support.shell import notebook_shell
 from labkit.testing.display.layout import as_text
 from labkit.testing.display.outline import PROVISIONAL, SEARCH_SKIPPED, Outline
 from labkit.testing.verdicts.check_types import Verdict

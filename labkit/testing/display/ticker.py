@@ -19,7 +19,7 @@ from contextlib import ExitStack, redirect_stdout, suppress
 from contextvars import copy_context
 from typing import Any
 
-from labkit.notebook.shell import notebook_shell
+from labkit.support.shell import notebook_shell
 from labkit.testing.seeded_runs import minimize
 
 DELAY_S = 2.0

@@ -18,9 +18,9 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Client, Node
-from labkit.notebook.shell import notebook_shell
 from labkit.reports.counterexample_file import is_timed
 from labkit.support.errors import CourseError
+from labkit.support.shell import notebook_shell
 from labkit.support.state.text import cut_message
 from labkit.testing.display.debuggable_report import DebuggableReport
 from labkit.testing.display.report import Report

@@ -9,8 +9,8 @@ from functools import cache, partial
 from labkit.nodes.facts import RAISED
 from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.nodes.system import System
-from labkit.notebook.shell import notebook_shell
 from labkit.support.interpreter.loading_guard import refuse_while_loading
+from labkit.support.shell import notebook_shell
 from labkit.testing.display.debuggable_report import DebuggableReport
 from labkit.testing.display.report import Report
 from labkit.testing.display.verdict_fields import ReportField

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from labkit.cluster.scripted_cluster import ScriptedCluster
-from labkit.notebook.shell import notebook_shell
 from labkit.support.errors import CourseError
+from labkit.support.shell import notebook_shell
 from labkit.testing.display.ticker import Ticker
 from labkit.testing.running.running_cluster import close_cluster, has_processes
 from labkit.testing.seeded_runs import real_runs

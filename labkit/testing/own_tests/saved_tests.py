@@ -18,10 +18,10 @@ from types import ModuleType
 from typing import Any
 
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.shell import notebook_shell
 from labkit.reports.counterexample_file import read_counterexample
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.atomic_file import write_gitignore
+from labkit.support.shell import notebook_shell
 from labkit.testing.own_tests.caller import calling_files
 from labkit.testing.own_tests.import_source import (
     ClassOrModule,

@@ -262,7 +262,7 @@ def test_the_notebook_to_continue_is_not_restored_in_the_background(root, monkey
 )
 def test_continue_names_a_cell_except_in_vs_code(root, cell, fragment, monkeypatch):
     shell = cell and SimpleNamespace(user_ns={}, get_parent=lambda: {"metadata": {"cellId": cell}})
-    monkeypatch.setattr("labkit.notebook.shell.notebook_shell", lambda: shell)
+    monkeypatch.setattr("labkit.support.shell.notebook_shell", lambda: shell)
     monkeypatch.setenv("TERM_PROGRAM", "vscode")
     work("-5.1")
     assert destination() == f"05a_nrw.ipynb{fragment}"
