@@ -6,11 +6,13 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import psutil
 import pytest
 
 from labkit.cluster import Cluster, ClusterError
+from labkit.cluster.fleet import Fleet
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.processes.process import Spares
 from labkit.cluster.processes.session import session
@@ -179,3 +181,27 @@ def test_a_second_user_cannot_read_from_or_send_to_a_node(beats: Cluster) -> Non
         capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert done.stdout.splitlines() == ["no folder", "answer b''"], done.stderr
+
+
+def test_a_failed_first_start_closes_the_fleet_but_a_failed_restart_does_not(
+    beats: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    call_starting = Fleet._call_starting
+    pids: list[int] = []
+
+    def fail_at_start(fleet: Fleet, members: Any, command: str, *arguments: Any, **options: Any) -> Any:
+        if command == "start":
+            pids.extend(member.pid for member in members.values())
+            raise ClusterError("too slow")
+        return call_starting(fleet, members, command, *arguments, **options)
+
+    monkeypatch.setattr(Fleet, "_call_starting", fail_at_start)
+    with pytest.raises(ClusterError, match="too slow") as raised:  # its traceback keeps the fleet alive
+        make(p.Beat, 2)
+    assert raised.traceback
+    assert [psutil.pid_exists(pid) for pid in pids] == [False, False]
+
+    beats.crash("n1")
+    with pytest.raises(ClusterError, match="too slow"):
+        beats.restart("n1")
+    wait(beats, heard(beats, "n2"))
