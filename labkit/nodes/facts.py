@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import words
-from labkit.nodes.text.exception_text import exercise_id_in_stub_error, read_exception
+from labkit.nodes.text.exception_text import NO_CLOCK, exercise_id_in_stub_error
 from labkit.support.state.conflicts import Mark
 from labkit.support.state.text import brief
 
@@ -33,6 +33,8 @@ class Violation:
     - ``stated``: the ``Requirement`` that a scenario's failed assertion named, if any.
     - ``remarks``: the parts of ``what`` that only suggest a cause. The sheet for an oral exam, which knows
       the cause, leaves them out.
+    - ``exercise``: the unwritten exercise at which the run stopped, such as "5.1".
+    - ``reads_clock``: whether a handler failed because it needs the time in a run that has no clock.
     """
 
     rule: str
@@ -44,6 +46,15 @@ class Violation:
     look_at: str = field(default="", compare=False, repr=False)
     stated: Any = field(default=None, compare=False, repr=False)
     remarks: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    exercise: str = field(default="", compare=False, repr=False)
+    reads_clock: bool = field(default=False, compare=False, repr=False)
+
+    def __post_init__(self) -> None:
+        # An exception arrives from another process or a file as text. A reworded copy keeps the fields.
+        if self.is_unwritten and not self.exercise:
+            object.__setattr__(self, "exercise", exercise_id_in_stub_error(self.what))
+        if NO_CLOCK in str(self.what):
+            object.__setattr__(self, "reads_clock", True)
 
     @property
     def claim(self) -> str:
@@ -62,16 +73,6 @@ class Violation:
     def is_unwritten(self) -> bool:
         """Whether the run ended because an exercise is not written yet."""
         return self.rule == UNWRITTEN
-
-    @property
-    def exercise(self) -> str:
-        """The unwritten exercise at which the run stopped, such as "5.1"; "" if there is none."""
-        return exercise_id_in_stub_error(self.what) if self.is_unwritten else ""
-
-    @property
-    def reads_clock(self) -> bool:
-        """Whether the run ended because a handler read ``now_ms`` in a run that has no clock."""
-        return read_exception(self.what).reads_clock
 
 
 UNWRITTEN = "unwritten"

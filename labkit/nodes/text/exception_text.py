@@ -14,11 +14,6 @@ _EXCEPTION_TYPE = re.compile(r"\b(?=\w*[A-Z])\w+(?=: )")
 NO_CLOCK = "this check explores schedules without a clock"
 BLOCKED_CALL = r"BlockingCall: (\w+\(\)) "
 """Matches the exception for a blocking call, and captures the call."""
-OMISSION = (
-    r"(?:setup|cell \d+|exercise [\d.]+|a \w+ cell|\w+\.py)[\w ,]*, line \d+: `.*`"
-    r" is left out of the program: .*"
-)
-"""Matches the message about a skipped statement in a saved grade. Kept only for code that imports it."""
 
 
 class Raised(NamedTuple):
@@ -26,26 +21,23 @@ class Raised(NamedTuple):
 
     type: str
     frames: tuple[tuple[str, int], ...]
-    reads_clock: bool
-    """Whether the exception was raised because a handler needs the time in a run without a clock."""
 
 
 def read_exception(text: str) -> Raised:
     r"""Parse a failure message that may contain an exception. Without a traceback, the type is "".
 
     >>> read_exception("n1 raised KeyError: 'x'\n  cell 3, line 2, in on_start: table['x']")
-    Raised(type='KeyError', frames=(('cell 3', 2),), reads_clock=False)
+    Raised(type='KeyError', frames=(('cell 3', 2),))
     """
-    reads_clock = NO_CLOCK in text
     frames = list(_FRAME.finditer(text))
     if not frames:
-        return Raised(type="", frames=(), reads_clock=reads_clock)
+        return Raised(type="", frames=())
 
     before_traceback = text[: frames[0].start()]
     type_match = _EXCEPTION_TYPE.search(before_traceback)
     type_name = type_match[0] if type_match else ""
     locations = tuple((frame["file"], int(frame["line"])) for frame in frames)
-    return Raised(type_name, locations, reads_clock)
+    return Raised(type_name, locations)
 
 
 def traceback_functions(text: str) -> list[tuple[str, str]]:

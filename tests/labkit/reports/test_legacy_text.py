@@ -1,16 +1,17 @@
 """The legacy parsers agree with the code that still writes their formats."""
 
 import re
+from dataclasses import replace
 
 import pytest
 
-from labkit.loading.cell_loading import omission_warning
 from labkit.loading.mistakes import blocking
 from labkit.loading.sections import run_text
+from labkit.nodes.facts import RAISED, UNWRITTEN, Violation
 from labkit.nodes.inspection.tracebacks import explain, origin
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
-from labkit.nodes.text.exception_text import BLOCKED_CALL, OMISSION, read_exception
+from labkit.nodes.text.exception_text import BLOCKED_CALL, read_exception
 from labkit.reports.legacy_text import Sending, read_result
 from labkit.runs.schedules.world import World
 from tests.testkit.legacy_steps import sendings
@@ -35,11 +36,6 @@ def test_a_blocking_call_is_recognized() -> None:
     assert re.findall(BLOCKED_CALL, explain(raised.value)) == ["sleep()"]
 
 
-def test_a_skipped_statement_is_recognized() -> None:
-    message = omission_warning("cell 3", "table = {1: input()}", 1, "it uses input")
-    assert re.findall(OMISSION, f"failed; {message}\nmore") == [message]
-
-
 def test_an_exception_type_may_start_in_lower_case() -> None:
     with pytest.raises(ValueError, match="Term") as raised:
         run_text("class notLeader(ValueError): pass\nraise notLeader('Term: 3')", "exercise 1.2", {})
@@ -53,7 +49,14 @@ class ReadsClock(Node):
 
 def test_a_clock_read_in_an_untimed_run_is_recognized() -> None:
     assert World(ReadsClock, System.of(1, "ReadsClock")).violation.reads_clock
-    assert not read_exception("RuntimeError: something else").reads_clock
+    assert not Violation(RAISED, "RuntimeError: something else").reads_clock
+
+
+def test_a_reworded_violation_keeps_its_fields() -> None:
+    clock_read = World(ReadsClock, System.of(1, "ReadsClock")).violation
+    assert replace(clock_read, what="n1 needs a clock").reads_clock
+    assert replace(Violation(UNWRITTEN, "Exercise 4.2: write it"), what="not written").exercise == "4.2"
+    assert Violation(RAISED, "KeyError in exercise 4.2").exercise == ""
 
 
 def test_a_saved_step_recovers_its_sent_messages() -> None:
