@@ -6,12 +6,13 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import Field
-from enum import Enum
+from enum import Enum, EnumType
 from functools import cached_property, lru_cache, singledispatchmethod
 from itertools import chain
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
+from labkit.nodes.inspection.constants import references_of
 from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.nodes.node import Client
 from labkit.nodes.plain_data.classes import SCALARS
@@ -79,6 +80,7 @@ class NodeCode:
         self.holders = Visited()  # the tables, and the instances of the learner's classes
         self.held: dict[int, Any] = {}  # by id, the functions, classes and modules in the holders
         self._visited: dict[int, Any] = {}  # holding a value keeps its id unique
+        self._role = role
         self._visit(role)
 
     def variables(self) -> Iterator[tuple[object, ProgramVariable]]:
@@ -94,6 +96,23 @@ class NodeCode:
         for description, (module, name) in self.globals.items():
             yield module, ProgramVariable(description, name, module.get(name, _UNDEFINED))
 
+    def may_reach_more(self) -> bool:
+        """Whether the node may run code that is neither in `functions`, nor the kit's or Python's own.
+
+        Examples are a function of an installed package, and one of a module that is passed as an argument.
+        """
+        values = [self._role, *(base for cls in self.classes for base in cls.__bases__)]
+        values += [variable.value for _, variable in self.variables()]
+        values += [value for function in self.functions for value in references_of(function)]
+        return any(map(self._is_unread, values))
+
+    def _is_unread(self, value: Any) -> bool:
+        if not isinstance(value, type | FunctionType) or value in self.functions or value in self.classes:
+            return False
+        package = str(value.__module__).partition(".")[0]
+        is_enum = isinstance(value, EnumType) and id(value) in self._visited
+        return not (is_enum or package == "labkit" or package in sys.stdlib_module_names)
+
     def may_call(self, function: FunctionType) -> bool:
         """Whether the kit or the node's code can call one of `functions`."""
         names = [name for cls in self.classes for name, value in vars(cls).items() if value is function]
@@ -102,11 +121,12 @@ class NodeCode:
     def _is_called(self, name: str) -> bool:
         if _is_dunder(name) or hasattr(Client, name):
             return True
-        is_dispatched = "_" in name and "getattr" in self._names  # as in getattr(self, f"on_{kind}")
-        return name in self._names or is_dispatched
+        is_dispatched = "_" in name and "getattr" in self.names  # as in getattr(self, f"on_{kind}")
+        return name in self.names or is_dispatched
 
     @cached_property
-    def _names(self) -> set[str]:
+    def names(self) -> set[str]:
+        """The global and attribute names that occur in `functions`."""
         return {name for function in self.functions for name in names_in(function.__code__)}
 
     def _visit(self, value: Any) -> None:

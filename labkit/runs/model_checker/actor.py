@@ -4,10 +4,8 @@
 new snapshot with the handler's effects. No node state carries over between calls.
 """
 
-import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
-from types import FunctionType
 from typing import Any, NamedTuple
 
 from labkit.nodes.events import Effect
@@ -15,7 +13,7 @@ from labkit.nodes.handles.handle import LocalHandle
 from labkit.nodes.handles.program import Program
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Operation
-from labkit.nodes.inspection.constants import references_of
+from labkit.nodes.inspection.node_code import NodeCode
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import (
     PEERS_SLOT,
@@ -29,7 +27,6 @@ from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
 from labkit.runs.model_checker.equal_values import KindFinder, Kinds
 from labkit.runs.model_checker.frozen import Freezer, NotComparable, thaw
-from labkit.support.interpreter.code_objects import names_in
 
 NO_CLOCK = None
 """The time that is passed to a handler: the model checker orders events, but gives them no times."""
@@ -279,33 +276,5 @@ def may_use_random(role: type) -> bool:
     it uses ``self.random``, and can merge them otherwise. A false positive only makes a search larger.
     ``trace_report`` counts as a use, because it reads the incarnation from the generator's seed.
     """
-    return not {"random", "trace_report"}.isdisjoint(names_used_by(role))
-
-
-def names_used_by(role: type) -> Iterator[str]:
-    """Yield the global and attribute names in a class, and in the functions and classes that it refers to."""
-    pending: list[Any] = [role]
-    seen: set[Any] = set()
-    while pending:
-        value = _underlying_function(pending.pop())
-        if not isinstance(value, type | FunctionType) or value in seen or _is_library(value):
-            continue
-        seen.add(value)
-
-        if isinstance(value, type):
-            pending += [*value.__bases__, *vars(value).values()]
-        else:
-            yield from names_in(value.__code__)
-            pending += references_of(value)
-
-
-def _underlying_function(value: Any) -> Any:
-    """Unwrap a property, a class method or a static method. Return any other value unchanged."""
-    if isinstance(value, property):
-        return value.fget
-    return getattr(value, "__func__", value)
-
-
-def _is_library(value: type | FunctionType) -> bool:
-    package = str(value.__module__).partition(".")[0]
-    return package == "labkit" or package in sys.stdlib_module_names
+    code = NodeCode(role)
+    return not code.names.isdisjoint({"random", "trace_report"}) or code.may_reach_more()

@@ -4,11 +4,13 @@ import random
 import weakref
 
 import pytest
+from packaging.version import Version
 
 from labkit import Node, System, message
 from labkit.nodes.facts import RAISED
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep
+from labkit.runs.model_checker.actor import may_use_random
 from labkit.runs.model_checker.breadth_first import Search
 from labkit.runs.model_checker.frozen import NotComparable, freeze, thaw
 from labkit.runs.model_checker.search import Bounds, Stage, search, stuck
@@ -185,3 +187,27 @@ def test_a_finished_stage_is_freed(monkeypatch):
     monkeypatch.setattr(Search, "run", run)
     search(Experiment(Rolls, System.of(1, "Rolls")), stages=[Stage(bool), Stage(bool)])
     assert counts == [1, 1, 1]
+
+
+def draw(node):
+    return node.random.random()
+
+
+DRAWS = {"uniform": draw}
+
+
+class DrawsThroughATable(Node):
+    def on_start(self):
+        self.choice = DRAWS["uniform"](self)
+
+
+class CallsAnInstalledPackage(Node):
+    def on_start(self):
+        self.choice = Version(self)
+
+
+@pytest.mark.parametrize(
+    ("role", "expected"), [(Leaks, False), (DrawsThroughATable, True), (CallsAnInstalledPackage, True)]
+)
+def test_incarnations_are_merged_only_if_a_node_cannot_draw_random_numbers(role, expected):
+    assert may_use_random(role) == expected
