@@ -23,7 +23,7 @@ from grading.classroom.records.record import (
     saved_at,
 )
 from grading.classroom.records.record_text import label, printable
-from grading.classroom.records.store import Key, Store
+from grading.classroom.records.store import Key, Store, stores_policy
 from labkit.nodes.plain_data.plain_text import counted
 
 
@@ -72,8 +72,7 @@ def _last_two_gradings(store: Store, key: Key) -> tuple[Record, Record] | None:
 
 def _changed_points(old: Record, new: Record) -> list[str]:
     """Return a heading and a line for each change in points, or no lines if there is none."""
-    # Records from earlier releases lack the late-policy and manual-point fields needed for a comparison.
-    has_policy = "policy_flags" in old and "policy_flags" in new
+    has_policy = stores_policy(old) and stores_policy(new)
     by_checks = list(_changed_checks(old, new))
     by_policy = list(_changed_policy(old, new)) if has_policy else []
     if not by_checks and not by_policy:

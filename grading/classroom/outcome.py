@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from grading.classroom.records.record import Record, final_score, is_waived, lab_of
 from grading.classroom.records.record_text import mark_notes, summary
+from grading.classroom.records.store import stores_policy
 
 
 @dataclass
@@ -46,12 +47,8 @@ class Outcome:
             self.gradable += 1
 
     def report_change(self, old: Record, new: Record, *, was_regraded: bool) -> None:
-        """Add a summary line to the outcome if the score or a mark changed, or there are new flags.
-
-        Scores are not compared if `old` is from an earlier release, which did not store the policy's effects.
-        """
-        is_comparable = "policy_flags" in old
-        is_rescored = is_comparable and final_score(old) != final_score(new)
+        """Add a summary line to the outcome if the score or a mark changed, or there are new flags."""
+        is_rescored = stores_policy(old) and final_score(old) != final_score(new)
         if is_rescored and not was_regraded:
             self.rescored += 1
 

@@ -4,14 +4,6 @@ If the instructor doubles a lab's points and regrades only Ada, ``ClassRun`` use
 "outdated" in the other graded records, which blocks their export.
 
 A submission is *waived*, and not graded, if the weights leave its lab no points.
-
-A record from an earlier release of the grader may lack some keys:
-
-    missing key             consequence
-    "checks_digest"         the checks count as unchanged
-    "settings_digest"       the settings count as unchanged, and only changed points block the export
-    "scale"                 a change of scale is inferred from "max_score"
-    "scale" and "inputs"    the scale counts as unchanged
 """
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -33,6 +25,7 @@ from grading.classroom.records.record import (
     versions_of,
 )
 from grading.classroom.records.record_text import label
+from grading.classroom.records.store import has_other_digest
 from grading.content.course import all_labs, open_lab
 
 SCALE = "scale"
@@ -119,13 +112,13 @@ class Staleness:
 
     def _settings_changed(self, record: Record) -> bool:
         current = settings_digest(self.settings)
-        return checks_were_run(record) and _differs(record.get("settings_digest"), current)
+        return checks_were_run(record) and has_other_digest(record, "settings_digest", current)
 
     def _checks_changed(self, record: Record, previous: Record) -> bool:
         current = self.checks.get(lab_of(record))
         if current is None:  # the lab is not in this run, so keep the last finding
             return CHECKS in previous.get("outdated", ())
-        return checks_were_run(record) and _differs(record.get("checks_digest"), current)
+        return checks_were_run(record) and has_other_digest(record, "checks_digest", current)
 
     def _why_points_changed(self, record: Record) -> str | None:
         """Return WEIGHTS or SCALE if the lab's points have changed since the record was graded."""
@@ -157,11 +150,6 @@ class Staleness:
             is_known = lab in all_labs(self.root)
             self._max_scores[lab] = self.settings.maximum(open_lab(lab, self.root)) if is_known else None
         return self._max_scores[lab]
-
-
-def _differs(stored_digest: str | None, current_digest: str) -> bool:
-    """Compare two digests. Earlier releases stored none, which counts as unchanged."""
-    return stored_digest is not None and stored_digest != current_digest
 
 
 def _is_worth_points(record: Record) -> bool:

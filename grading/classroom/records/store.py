@@ -3,6 +3,15 @@
 A record's *input digest* covers the submitted files, the checks and the settings, so the ``grade`` command
 can skip a submission whose digest has not changed. `exclusive_run` keeps two runs from writing to the same
 store.
+
+A record from an earlier release may lack some keys. Their values are unknown, so they are never filled in:
+
+    missing key             consequence
+    "policy_flags"          its final score is not compared with another record's
+    "checks_digest"         the checks count as unchanged
+    "settings_digest"       the settings count as unchanged, and only changed points block the export
+    "scale"                 a change of scale is inferred from "max_score"
+    "scale" and "inputs"    the scale counts as unchanged
 """
 
 import json
@@ -15,7 +24,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import IO
+from typing import IO, Literal
 
 from grading.classroom.people.identity import Origin, identifiers
 from grading.classroom.records.record import Record, versions_of
@@ -97,6 +106,16 @@ class Store:
         names = identifiers(record["student"], Origin(**record.get("origin", {})))
         entry = Entry(offset, inputs, names if record["max_score"] else [])
         self.history.setdefault((record["student"], record["assignment"]), []).append(entry)
+
+
+def stores_policy(record: Record) -> bool:
+    """Return True if the record has its late penalty and manual points, which an early release left out."""
+    return "policy_flags" in record
+
+
+def has_other_digest(record: Record, key: Literal["checks_digest", "settings_digest"], current: str) -> bool:
+    """Return True if the record has this digest, and it is not the `current` one."""
+    return record.get(key, current) != current
 
 
 @contextmanager
