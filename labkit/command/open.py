@@ -16,7 +16,7 @@ from labkit.course.files.folder import has_record, is_course, lab_folders, uses_
 from labkit.course.files.lab import lab_around, lab_at
 from labkit.course.files.lab_contents import Lab
 from labkit.course.files.lab_files import notebooks_of
-from labkit.course.files.location import COURSE, KIT_FOLDER, PACKED, course_around, renamed_course
+from labkit.course.files.location import COURSE, course_around, installed_course, renamed_course
 from labkit.course.files.minimum_kit import kit_problem, lab_problem
 from labkit.course.update.course_files import learners_files
 from labkit.course.update.folder import installed_version, renew, require_kit_for, update
@@ -108,7 +108,7 @@ def _apart_from_handout(folder: Path, source: Path) -> Path:
 
     Work inside the handout would be overwritten when the learner downloads the next one.
     """
-    is_handout = folder == source and source != _default_source()
+    is_handout = folder == source and source != installed_course()
     if not is_handout:
         return folder
     if Path.cwd().is_relative_to(source):
@@ -130,7 +130,7 @@ def course_source(named: Path | None = None) -> Path:
     The first of these that is set is used.
     """
     custom_source = named or os.environ.get("LABKIT_SOURCE")
-    source = Path(os.path.expanduser(custom_source or _default_source())).resolve()
+    source = Path(os.path.expanduser(custom_source or installed_course())).resolve()
     labs = [lab for lab in lab_folders(source) if not custom_source or uses_labkit(lab)]
     if not labs:  # updating from an empty source would delete the labs' code from the learner's folder
         raise CourseError(
@@ -177,12 +177,6 @@ def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
         print("If an updated notebook is open, choose File > Reload Notebook from Disk.", flush=True)
     if is_new:
         print(f"The course is now in {folder}", flush=True)
-
-
-def _default_source() -> Path:
-    """Return the default source: the course inside the installed package, or else the clone's root."""
-    clone_root = KIT_FOLDER.parent
-    return PACKED if PACKED.exists() else clone_root
 
 
 # -- Parsing the arguments -------------------------------------------------------------------------

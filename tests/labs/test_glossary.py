@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from labkit.course.update.folder import lay
 from tests.labs.glossary import LABS, ROOT, TERMS, TEXT, words
+from tests.testkit.updates import lay
 
 IDENTIFIERS = re.findall(r"(?m)^\| (\d\d) \| ([^|]+) \| [^|]+ \|$", TEXT)
 

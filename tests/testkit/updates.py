@@ -12,7 +12,7 @@ from grading.content.cell_ids import assign_ids, extended_history
 from grading.content.notebook import notebook_text
 from grading.content.source_cells import Part, SourceCell
 from labkit.course.files.cell_digests import HISTORY_FILE
-from labkit.course.update.folder import update
+from labkit.course.update.folder import installed_version, update
 from labkit.course.update.history import history_text
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -22,6 +22,11 @@ NOTEBOOK = f"{LAB}/01_messages_and_failures.ipynb"
 
 class Killed(BaseException):
     """Raised to simulate killing the process. No exception handler in the updater catches this exception."""
+
+
+def lay(course, folder):
+    """Create or update the copy of `course` in `folder`, and return the texts of all notices."""
+    return [notice.text for notice in update(course, folder, installed_version())]
 
 
 def text_cell(text):

@@ -96,17 +96,11 @@ def _as_provisional(report: Report, lab: Lab, needed: set[str]) -> Report:
 
 
 def check_bundle(
-    lab: Lab,
-    bundle: Bundle,
-    exercise: str,
-    *,
-    budget: str = "public",
-    file: Path | None = None,
-    ticker: Ticker | None = None,
+    lab: Lab, bundle: Bundle, exercise: str, *, budget: str = "public", file: Path | None = None
 ) -> Report:
     """Run an exercise's checks on `bundle` in this process, or replay the counterexample in `file`."""
     executor = replaying(file) if file else in_process
-    return run_job(Job(lab, bundle, exercise, budget), executor, ticker)
+    return run_job(Job(lab, bundle, exercise, budget), executor)
 
 
 def in_process(suite: Suite, ticker: Ticker) -> Report:

@@ -88,11 +88,6 @@ def _update_files(course: Path, folder: Path, version: str, downgrade: bool) -> 
         )
 
 
-def lay(course: Path, folder: Path) -> list[str]:
-    """Create or update the copy of `course` in `folder`, and return the texts of all notices at the end."""
-    return [notice.text for notice in update(course, folder, installed_version())]
-
-
 def renew(course: Path, folder: Path, notebook: Path) -> str:
     """Replace a notebook in `folder` with a fresh copy, and return a message for the learner.
 

@@ -27,7 +27,7 @@ def opened(home, tmp_path, monkeypatch):
     calls = []
     course = copy_lab(ROOT, tmp_path / "package")
     (course / "labs" / "README.md").write_text("Distributed systems")
-    monkeypatch.setattr(opening, "PACKED", course)
+    monkeypatch.setattr(opening, "installed_course", lambda: course)
     monkeypatch.setattr(opening, "_open", lambda labs, options: calls.append((labs.parent, options)) or 0)
     return calls
 

@@ -13,10 +13,10 @@ from grading.__main__ import main
 from grading.classroom.configuration.settings import read_settings
 from grading.content.course import ROOT, open_lab
 from grading.teaching.handouts.handout import hand_out
-from labkit.course.update.folder import lay
 from labkit.support.errors import CourseError
 from tests.grading.teaching.handout_folders import labs_in
 from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
+from tests.testkit.updates import lay
 
 
 def solutions_in(folder):

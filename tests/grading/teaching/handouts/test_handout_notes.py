@@ -7,11 +7,11 @@ import pytest
 
 from grading.content.course import ROOT
 from grading.teaching.handouts.handout import hand_out
-from labkit.course.update.folder import lay
 from labkit.support.errors import CourseError
 from tests.grading.teaching.handout_folders import labs_in
 from tests.testkit.instructor import write_files
 from tests.testkit.tiny import copy_course
+from tests.testkit.updates import lay
 
 PAGE = "labs/notes/90_tiny.md"
 

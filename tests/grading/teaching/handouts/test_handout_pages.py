@@ -16,8 +16,8 @@ from grading.teaching.handouts.handout_pages import PASSAGE, adapt_pages, link_w
 from grading.teaching.handouts.handout_source import SOURCE_FILE
 from labkit.course.files.notebook_file import read_notebook
 from labkit.course.files.settings import SETTINGS_FILE, CourseSettings
-from labkit.course.update.folder import lay
 from tests.testkit.instructor import write_files
+from tests.testkit.updates import lay
 
 MARKDOWN = MarkdownIt().enable("table")
 LAB_NUMBER = re.compile(r"(?<![\w.])([012]\d)[a-g]?\b(?![ -](?:hour|minute))")

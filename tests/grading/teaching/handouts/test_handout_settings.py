@@ -22,9 +22,9 @@ from grading.teaching.handouts.handout_source import PACKAGE_FILE
 from grading.untrusted.judge import LabJudge
 from labkit.course.files.settings import NOTE_PREFIX, SETTINGS_FILE, CourseSettings, read_course_settings
 from labkit.course.saved_work.hand_in import write_and_check
-from labkit.course.update.folder import lay
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
 from tests.testkit.tiny import ADD
+from tests.testkit.updates import lay
 
 HANDOUT = Path("handout")
 MINE = Path("mine")

@@ -18,9 +18,9 @@ from labkit import hint
 from labkit.course.files.lab import load_lab
 from labkit.course.study.help import advice_when_stuck
 from labkit.course.update.course_files import learners_files
-from labkit.course.update.folder import lay
 from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
+from tests.testkit.updates import lay
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,9 @@ import pytest
 from labkit.command import open as opening
 from labkit.course.files.notebook_file import read_notebook
 from labkit.course.update.course_files import learners_files
-from labkit.course.update.folder import lay, renew
+from labkit.course.update.folder import renew
 from labkit.support.errors import CourseError
+from tests.testkit.updates import lay
 
 NOTEBOOK = "labs/01_letters/01_letters.ipynb"
 CHECKS = "labs/01_letters/checks.py"
@@ -194,7 +195,7 @@ def test_a_fresh_copy_backs_up_the_old_notebook(course: Path, mine: Path) -> Non
 def opened(course: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[Any]:
     """The folder and the options of each JupyterLab that would have been started."""
     calls: list[Any] = []
-    monkeypatch.setattr(opening, "PACKED", course)
+    monkeypatch.setattr(opening, "installed_course", lambda: course)
     monkeypatch.setattr(opening, "_open", lambda labs, options: calls.append((labs, options)) or 0)
     monkeypatch.delenv("LABKIT_ROOT", raising=False)
     (tmp_path / "home").mkdir()
@@ -265,7 +266,7 @@ def test_fresh_finds_the_enclosing_course_and_does_not_start_jupyterlab(
 def test_on_a_hub_the_course_is_copied_and_no_second_jupyterlab_is_started(
     course: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(opening, "PACKED", course)
+    monkeypatch.setattr(opening, "installed_course", lambda: course)
     monkeypatch.setenv("JUPYTERHUB_API_URL", "http://127.0.0.1:1")
     assert opening.main([str(tmp_path / "mine")]) == 0
     assert (tmp_path / "mine" / NOTEBOOK).exists()

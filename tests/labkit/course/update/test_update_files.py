@@ -65,7 +65,7 @@ def mine(course, tmp_path):
 @pytest.fixture
 def labkit_lab(course, mine, monkeypatch, capsys):
     """Runs the command on the learner's folder; returns its exit status and output."""
-    monkeypatch.setattr(opening, "PACKED", course)
+    monkeypatch.setattr(opening, "installed_course", lambda: course)
     monkeypatch.setattr(opening, "_open", lambda labs, options: 0)
 
     def run(*options):

@@ -9,10 +9,9 @@ from labkit.command import open as opening
 from labkit.command import singleuser
 from labkit.course.files.lab import load_lab
 from labkit.course.files.minimum_kit import DECLARATION, declaration_text
-from labkit.course.update.folder import lay
 from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
-from tests.testkit.updates import snapshot
+from tests.testkit.updates import lay, snapshot
 
 HANDOUT, MINE = Path("handout"), Path("mine")
 NEEDS = "need labkit 2099.01.02.0304 or newer"

@@ -17,9 +17,8 @@ from labkit.course.files.minimum_kit import DECLARATION, KitMismatch, has_old_la
 from labkit.course.program import exercise
 from labkit.course.update import folder as updater
 from labkit.course.update import folder_update
-from labkit.course.update.folder import lay
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
-from tests.testkit.updates import Killed, killed_at_write, snapshot
+from tests.testkit.updates import Killed, killed_at_write, lay, snapshot
 
 HANDOUT, MINE = Path("handout"), Path("mine")
 OLD = 'all = "2027.01.01.1112"\n01 = "2027.01.03.0922"\n'
@@ -36,7 +35,7 @@ def opened(instructor, monkeypatch, tmp_path):
     monkeypatch.setattr(singleuser.tempfile, "tempdir", str(tmp_path))
     instructor.run("handout", HANDOUT)
     course = write_files(instructor.lab.lab.root, {DECLARATION: minimum_kit.declaration_text()})
-    monkeypatch.setattr(opening, "_default_source", lambda: course)
+    monkeypatch.setattr(opening, "installed_course", lambda: course)
     monkeypatch.setattr(updater, "installed_course", lambda: course)
     monkeypatch.setattr(minimum_kit, "installed_course", lambda: course)
     return folders

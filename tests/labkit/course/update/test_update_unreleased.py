@@ -7,9 +7,9 @@ import pytest
 
 from labkit.course.files.minimum_kit import DECLARATION, declaration_text
 from labkit.course.update import folder as updater
-from labkit.course.update.folder import lay
 from labkit.course.update.record import read_record
 from tests.testkit.instructor import write_files
+from tests.testkit.updates import lay
 
 CELL = {"cell_type": "markdown", "id": "text-1", "metadata": {}, "source": "Hello"}
 NOTEBOOK = json.dumps({"cells": [CELL], "metadata": {}, "nbformat": 4, "nbformat_minor": 5})

@@ -6,9 +6,9 @@ import random
 
 from given import Add, Sum
 
-from labkit.judging.node_harness import node_harness
-from labkit.judging.verdicts.assertions import checks, expect
-from labkit.judging.verdict import trial
+from labkit.testing.node_harness import node_harness
+from labkit.testing.verdicts.assertions import checks, expect
+from labkit.testing.verdict import trial
 
 
 @checks("90.1", "any numbers add up", points=1)

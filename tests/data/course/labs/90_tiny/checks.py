@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from given import Add, Sum
 
-from labkit.judging.node_harness import node_harness
-from labkit.judging.verdicts.assertions import checks, expect
+from labkit.testing.node_harness import node_harness
+from labkit.testing.verdicts.assertions import checks, expect
 
 
 @checks("90.1", "the answer is the sum so far", points=2, source="Lab 90", look_at="self.total")

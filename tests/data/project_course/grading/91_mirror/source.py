@@ -4,7 +4,7 @@
 
 # %% setup
 from labkit import check, hint, load_project, simulate, start_cluster, verify
-from labkit.notebook.demonstrations import your_code
+from labkit.course.study.demonstrations import your_code
 from given import *
 
 # %% [markdown]
@@ -27,6 +27,7 @@ class Mirror(Node):
 
     def on_start(self):
         raise NotImplementedError("Exercise 91.2: write the mirror")
+
 
 # %% check=91.1
 check("91.1")
@@ -61,10 +62,12 @@ assert output.strip() == "[2, 5]"
 # %% run
 from labkit import node_harness
 
+
 def responds(program):
     node = node_harness(program, "Server", "n1", clients=("c1",))
     node.deliver("c1", Add(2))
     assert node.sent_to("c1", Sum) == Sum(2)
+
 
 with your_code():
     verify(responds, load_project().Server)
