@@ -11,11 +11,8 @@ PATH_KEY = "labkit_notebook"
 
 def notebook_shell() -> Any:
     """Return the IPython shell, or None outside a notebook or IPython console."""
-    if "IPython" not in sys.modules:
-        return None
-    from IPython import get_ipython
-
-    return get_ipython()
+    ipython = sys.modules.get("IPython")
+    return ipython.get_ipython() if ipython else None
 
 
 def request_metadata(shell: Any) -> dict[str, Any]:
@@ -37,7 +34,7 @@ def notebook_file(shell: Any) -> Path | None:
 def reported_path(shell: Any) -> str:
     """Return the notebook's path, or "". With a remote kernel, it is a path on the editor's machine."""
     if path := request_metadata(shell).get(PATH_KEY):
-        return os.path.expanduser(path)
+        return os.path.expanduser(str(path))
     return shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME", "")
 
 

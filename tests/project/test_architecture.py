@@ -31,7 +31,7 @@ PACKAGES = {
     "consistency": ("nodes", "support"),
     "reports": ("runs", "nodes", "support"),
     "figures": ("reports", "nodes", "support"),
-    "notebook": ("figures",),
+    "notebook": ("figures", "support"),
     "debugger": ("figures", "reports", "runs", "nodes", "support"),
     "testing": ("debugger", "notebook", "figures", "reports", "consistency", "cluster", *CORE),
     "course": ("testing", "debugger", "notebook", "figures", "reports", "cluster", *CORE),

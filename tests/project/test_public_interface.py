@@ -117,7 +117,7 @@ def test_the_guides_for_authors_mention_only_documented_names(page):
     documented, exported = ({path.rpartition(".")[2] for path in paths} for paths in (DOCUMENTED, EXPORTED))
     code = " ".join(re.findall(r"(?s)```.*?```|`[^`\n]+`", texts_in("manual")[page]))
     mentioned = set(re.findall(r"(?<![\w.])\w+", code)) & exported
-    assert mentioned - documented <= {"program"}  # the parameter of a check
+    assert mentioned - documented <= {"program", "tag"}  # a check's parameter, and a field in an example
 
 
 @pytest.mark.parametrize("module", PUBLIC_MODULES[1:])
