@@ -6,13 +6,12 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import Field
-from enum import Enum, EnumType
+from enum import Enum
 from functools import cached_property, lru_cache, singledispatchmethod
-from itertools import chain
+from itertools import chain, product
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
-from labkit.nodes.inspection.constants import references_of
 from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.nodes.node import Client
 from labkit.nodes.plain_data.classes import SCALARS
@@ -21,6 +20,7 @@ from labkit.support.interpreter.code_objects import names_in
 from labkit.support.interpreter.frozen_dataclass import functions_in
 from labkit.support.interpreter.frozen_dict import FrozenDict
 from labkit.support.interpreter.lazy_imports import resolved
+from labkit.support.interpreter.namespaces import namespaces_of
 from labkit.support.interpreter.object_groups import Visited, by_type
 
 _UNDEFINED = object()
@@ -69,9 +69,13 @@ class _Use(NamedTuple):
 
 
 class NodeCode:
-    """The functions and variables that the class `role` refers to, directly or through others."""
+    """The functions and variables that the class `role` refers to, directly or through others.
 
-    def __init__(self, role: type) -> None:
+    With `follows_any_name`, ``x.name`` also leads to the global `name` of each other file of the program,
+    because `x` may be that file's module.
+    """
+
+    def __init__(self, role: type, *, follows_any_name: bool = False) -> None:
         self.functions: list[FunctionType] = []
         self.classes: list[type] = []
         self.globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
@@ -80,7 +84,7 @@ class NodeCode:
         self.holders = Visited()  # the tables, and the instances of the learner's classes
         self.held: dict[int, Any] = {}  # by id, the functions, classes and modules in the holders
         self._visited: dict[int, Any] = {}  # holding a value keeps its id unique
-        self._role = role
+        self._follows_any_name = follows_any_name
         self._visit(role)
 
     def variables(self) -> Iterator[tuple[object, ProgramVariable]]:
@@ -95,23 +99,6 @@ class NodeCode:
                 yield function, variable
         for description, (module, name) in self.globals.items():
             yield module, ProgramVariable(description, name, module.get(name, _UNDEFINED))
-
-    def may_reach_more(self) -> bool:
-        """Whether the node may run code that is neither in `functions`, nor the kit's or Python's own.
-
-        Examples are a function of an installed package, and one of a module that is passed as an argument.
-        """
-        values = [self._role, *(base for cls in self.classes for base in cls.__bases__)]
-        values += [variable.value for _, variable in self.variables()]
-        values += [value for function in self.functions for value in references_of(function)]
-        return any(map(self._is_unread, values))
-
-    def _is_unread(self, value: Any) -> bool:
-        if not isinstance(value, type | FunctionType) or value in self.functions or value in self.classes:
-            return False
-        package = str(value.__module__).partition(".")[0]
-        is_enum = isinstance(value, EnumType) and id(value) in self._visited
-        return not (is_enum or package == "labkit" or package in sys.stdlib_module_names)
 
     def may_call(self, function: FunctionType) -> bool:
         """Whether the kit or the node's code can call one of `functions`."""
@@ -176,6 +163,10 @@ class NodeCode:
         self.functions.append(function)
         for variable in defaults_and_closure(function.__qualname__, function):
             self._visit(variable.value)
+        if self._follows_any_name:
+            _own_file, *other_files = namespaces_of(function.__globals__)
+            for module, name in product(other_files, names_in(function.__code__)):
+                self._visit(resolved(module, name))
         for use in _uses_in(function.__code__):
             if use.is_import:
                 self.imports.add(use.name)

@@ -4,8 +4,10 @@
 new snapshot with the handler's effects. No node state carries over between calls.
 """
 
+import sys
 from collections.abc import Sequence
 from functools import partial
+from types import FunctionType
 from typing import Any, NamedTuple
 
 from labkit.nodes.events import Effect
@@ -14,6 +16,7 @@ from labkit.nodes.handles.program import Program
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Operation
 from labkit.nodes.inspection.node_code import NodeCode
+from labkit.nodes.inspection.tracebacks import is_library
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import (
     PEERS_SLOT,
@@ -276,5 +279,14 @@ def may_use_random(role: type) -> bool:
     it uses ``self.random``, and can merge them otherwise. A false positive only makes a search larger.
     ``trace_report`` counts as a use, because it reads the incarnation from the generator's seed.
     """
-    code = NodeCode(role)
-    return not code.names.isdisjoint({"random", "trace_report"}) or code.may_reach_more()
+    code = NodeCode(role, follows_any_name=True)
+    functions = [variable.value for _, variable in code.variables() if type(variable.value) is FunctionType]
+    has_unread_code = any(map(_is_installed, [*role.__mro__, *functions]))
+    return has_unread_code or not code.names.isdisjoint({"random", "trace_report"})
+
+
+def _is_installed(definition: Any) -> bool:
+    """Whether a class or function is from an installed package other than the kit. ``NodeCode`` skips it."""
+    module = str(definition.__module__)
+    package = module.partition(".")[0]
+    return is_library(module) and package != "labkit" and package not in sys.stdlib_module_names

@@ -4,7 +4,7 @@ import random
 import weakref
 
 import pytest
-from packaging.version import Version
+from packaging.version import parse
 
 from labkit import Node, System, message
 from labkit.nodes.facts import RAISED
@@ -203,7 +203,7 @@ class DrawsThroughATable(Node):
 
 class CallsAnInstalledPackage(Node):
     def on_start(self):
-        self.choice = Version(self)
+        self.choice = parse(self)
 
 
 @pytest.mark.parametrize(
