@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import Field
 from enum import Enum
 from functools import cached_property, lru_cache, singledispatchmethod
-from itertools import chain
+from itertools import chain, product
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
@@ -20,6 +20,7 @@ from labkit.support.interpreter.code_objects import names_in
 from labkit.support.interpreter.frozen_dataclass import functions_in
 from labkit.support.interpreter.frozen_dict import FrozenDict
 from labkit.support.interpreter.lazy_imports import resolved
+from labkit.support.interpreter.namespaces import namespaces_of
 from labkit.support.interpreter.object_groups import Visited, by_type
 
 _UNDEFINED = object()
@@ -68,9 +69,13 @@ class _Use(NamedTuple):
 
 
 class NodeCode:
-    """The functions and variables that the class `role` refers to, directly or through others."""
+    """The functions and variables that the class `role` refers to, directly or through others.
 
-    def __init__(self, role: type) -> None:
+    With `follows_any_name`, ``x.name`` also leads to the global `name` of each other file of the program,
+    because `x` may be that file's module.
+    """
+
+    def __init__(self, role: type, *, follows_any_name: bool = False) -> None:
         self.functions: list[FunctionType] = []
         self.classes: list[type] = []
         self.globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
@@ -79,6 +84,7 @@ class NodeCode:
         self.holders = Visited()  # the tables, and the instances of the learner's classes
         self.held: dict[int, Any] = {}  # by id, the functions, classes and modules in the holders
         self._visited: dict[int, Any] = {}  # holding a value keeps its id unique
+        self._follows_any_name = follows_any_name
         self._visit(role)
 
     def variables(self) -> Iterator[tuple[object, ProgramVariable]]:
@@ -102,11 +108,12 @@ class NodeCode:
     def _is_called(self, name: str) -> bool:
         if _is_dunder(name) or hasattr(Client, name):
             return True
-        is_dispatched = "_" in name and "getattr" in self._names  # as in getattr(self, f"on_{kind}")
-        return name in self._names or is_dispatched
+        is_dispatched = "_" in name and "getattr" in self.names  # as in getattr(self, f"on_{kind}")
+        return name in self.names or is_dispatched
 
     @cached_property
-    def _names(self) -> set[str]:
+    def names(self) -> set[str]:
+        """The global and attribute names that occur in `functions`."""
         return {name for function in self.functions for name in names_in(function.__code__)}
 
     def _visit(self, value: Any) -> None:
@@ -156,6 +163,10 @@ class NodeCode:
         self.functions.append(function)
         for variable in defaults_and_closure(function.__qualname__, function):
             self._visit(variable.value)
+        if self._follows_any_name:
+            _own_file, *other_files = namespaces_of(function.__globals__)
+            for module, name in product(other_files, names_in(function.__code__)):
+                self._visit(resolved(module, name))
         for use in _uses_in(function.__code__):
             if use.is_import:
                 self.imports.add(use.name)

@@ -5,7 +5,7 @@ new snapshot with the handler's effects. No node state carries over between call
 """
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from types import FunctionType
 from typing import Any, NamedTuple
@@ -15,7 +15,8 @@ from labkit.nodes.handles.handle import LocalHandle
 from labkit.nodes.handles.program import Program
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Operation
-from labkit.nodes.inspection.constants import references_of
+from labkit.nodes.inspection.node_code import NodeCode
+from labkit.nodes.inspection.tracebacks import is_library
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import (
     PEERS_SLOT,
@@ -29,7 +30,6 @@ from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
 from labkit.runs.model_checker.equal_values import KindFinder, Kinds
 from labkit.runs.model_checker.frozen import Freezer, NotComparable, thaw
-from labkit.support.interpreter.code_objects import names_in
 
 NO_CLOCK = None
 """The time that is passed to a handler: the model checker orders events, but gives them no times."""
@@ -279,33 +279,14 @@ def may_use_random(role: type) -> bool:
     it uses ``self.random``, and can merge them otherwise. A false positive only makes a search larger.
     ``trace_report`` counts as a use, because it reads the incarnation from the generator's seed.
     """
-    return not {"random", "trace_report"}.isdisjoint(names_used_by(role))
+    code = NodeCode(role, follows_any_name=True)
+    functions = [variable.value for _, variable in code.variables() if type(variable.value) is FunctionType]
+    has_unread_code = any(map(_is_installed, [*role.__mro__, *functions]))
+    return has_unread_code or not code.names.isdisjoint({"random", "trace_report"})
 
 
-def names_used_by(role: type) -> Iterator[str]:
-    """Yield the global and attribute names in a class, and in the functions and classes that it refers to."""
-    pending: list[Any] = [role]
-    seen: set[Any] = set()
-    while pending:
-        value = _underlying_function(pending.pop())
-        if not isinstance(value, type | FunctionType) or value in seen or _is_library(value):
-            continue
-        seen.add(value)
-
-        if isinstance(value, type):
-            pending += [*value.__bases__, *vars(value).values()]
-        else:
-            yield from names_in(value.__code__)
-            pending += references_of(value)
-
-
-def _underlying_function(value: Any) -> Any:
-    """Unwrap a property, a class method or a static method. Return any other value unchanged."""
-    if isinstance(value, property):
-        return value.fget
-    return getattr(value, "__func__", value)
-
-
-def _is_library(value: type | FunctionType) -> bool:
-    package = str(value.__module__).partition(".")[0]
-    return package == "labkit" or package in sys.stdlib_module_names
+def _is_installed(definition: Any) -> bool:
+    """Whether a class or function is from an installed package other than the kit. ``NodeCode`` skips it."""
+    module = str(definition.__module__)
+    package = module.partition(".")[0]
+    return is_library(module) and package != "labkit" and package not in sys.stdlib_module_names
