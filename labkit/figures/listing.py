@@ -34,7 +34,8 @@ class HighlightedCode(Code):
         head, _, rest = highlighted.partition("<pre>")
         code, _, tail = rest.partition("\n</pre>")
         rows = "".join(map(_row, code.split("\n")))  # Pygments closes its tags at the end of each line
-        return f'{STYLE}<div class="lk-listing">{head}<pre>{rows}</pre>{tail}</div>'
+        font = "font-family: monospace"  # in an HTML export, <pre> inherits its font
+        return f'{STYLE}<div class="lk-listing" style="{font}">{head}<pre>{rows}</pre>{tail}</div>'
 
 
 def _row(html: str) -> str:

@@ -186,7 +186,7 @@ def _cell(cell: Cell, location: str, colour: str) -> Element:
         element("b", f"{cell.short_tag} ") if cell.short_tag else "",
         f"{cell.text}*" if cell.is_changed else cell.text,
         kind=_cell_classes(cell),
-        style=f"background: {colour}{TAG_ALPHA}" if cell.tag and not cell.is_conflict else "",
+        style=f"background-color: {colour}{TAG_ALPHA}" if cell.tag and not cell.is_conflict else "",
         tabindex="0" if cell.is_conflict else "-1",
         title=f"{location}: {cell.detail or cell.text}",
     )

@@ -12,11 +12,6 @@ from nbconvert.preprocessors import Preprocessor
 
 from labkit.figures.assets import all_stylesheets
 
-try:
-    from turbohtml.migration.bleach import clean
-except ImportError:  # on an Intel Mac, nbconvert is older, and uses bleach
-    from bleach import clean  # type: ignore[import-untyped,no-redef]
-
 TAGS = frozenset(
     {"a", "abbr", "b", "code", "del", "em", "i", "kbd", "mark", "s", "small", "span", "strong", "sub", "sup"}
     | {"blockquote", "br", "details", "div", "figcaption", "figure", "hr", "img", "p", "pre", "summary"}
@@ -24,10 +19,16 @@ TAGS = frozenset(
     | {"caption", "table", "tbody", "td", "tfoot", "th", "thead", "tr"}
 )
 ATTRIBUTES = ("alt", "class", "colspan", "hidden", "id", "open", "rowspan", "start", "style", "width")
-URL_SCHEMES = ("http", "https", "mailto", "data")
+LAYOUT_PROPERTIES = frozenset(
+    {"align-items", "flex-grow", "flex-wrap", "gap", "justify-content"}
+    | {"margin", "margin-top", "max-height", "max-width", "min-width", "padding", "padding-left"}
+    | {"border-radius", "opacity", "overflow-wrap", "text-overflow", "word-break"}
+)
+"""The inline styles that listings and ``progress()`` need, beyond the sanitizer's colours and fonts."""
+URL_SCHEMES = frozenset({"http", "https", "mailto", "data"})
 NOT_CONTENT = ("script", "style", "template", "svg", "button", "select", "textarea")
 """The elements that are removed along with their text. Any other unlisted element leaves its text behind."""
-LINK = re.compile(r"https?:|mailto:|[^:]*$")
+LINK = re.compile(r"https?:|mailto:|[^:]*($|[/?#])", re.IGNORECASE)
 """Matches a link to a website, an email address or a relative path, but not to inline data."""
 WIDGET_NOTE = re.compile(r'<style>@keyframes lk-wait [^<]*</style><p style="animation: lk-wait .*?</p>')
 """Matches ``figures.live.NO_CONTROLS``, which says how to repair a widget in JupyterLab."""
@@ -65,7 +66,25 @@ def clean_html(html: str | bytes) -> str:
     soup = BeautifulSoup(html, "html.parser")
     for element in soup.find_all(NOT_CONTENT):
         element.extract()
-    return str(clean(str(soup), tags=TAGS, attributes=_is_allowed, protocols=URL_SCHEMES, strip=True))
+    return _allowed_part(str(soup))
+
+
+def _allowed_part(html: str) -> str:
+    try:
+        from turbohtml.clean import DEFAULT_CSS_PROPERTIES, OnDisallowed, Policy, sanitize
+    except ImportError:  # on an Intel Mac, nbconvert is older, and uses bleach, which drops all inline styles
+        from bleach import clean  # type: ignore[import-untyped]
+
+        return str(clean(html, tags=TAGS, attributes=_is_allowed, protocols=URL_SCHEMES, strip=True))
+    policy = Policy(
+        tags=TAGS,
+        attributes={"*": frozenset({*ATTRIBUTES, "href", "src"})},
+        attribute_predicate=_is_allowed,
+        css_properties=DEFAULT_CSS_PROPERTIES | LAYOUT_PROPERTIES,
+        url_schemes=URL_SCHEMES,
+        on_disallowed_tag=OnDisallowed.STRIP,
+    )
+    return sanitize(html, policy)
 
 
 def _is_allowed(tag: str, attribute: str, value: str) -> bool:

@@ -1,14 +1,20 @@
 """The sanitized HTML export keeps a notebook's formatting and pictures, and nothing that can run."""
 
+import re
+
 import pytest
 from bs4 import BeautifulSoup
 from nbconvert import HTMLExporter
 from nbformat import v4
 
+from labkit.course.study.overview import labs_in, read_overview
+from labkit.course.study.overview_html import render_overview
 from labkit.figures.assets import image
+from labkit.figures.listing import HighlightedCode
 from labkit.figures.live import NO_CONTROLS
 from labkit.notebook.html_export import clean_html
 from labkit.notebook.saving import EXPORT_PREPROCESSOR
+from tests.testkit.course_files import ROOT
 
 
 @pytest.mark.parametrize(
@@ -17,6 +23,7 @@ from labkit.notebook.saving import EXPORT_PREPROCESSOR
         "<h2>Raft</h2><p>a &lt; b</p>",
         '<details open=""><summary>Steps</summary><pre class="lk-aligned">&lt;script&gt;</pre></details>',
         '<a href="../notes/09_raft.md#Terms">Notes</a><a href="https://example.invalid/">Paper</a>',
+        '<a href="#Exercise-1.1:-echo">Above</a><a href="HTTPS://example.invalid/">Paper</a>',
         image("<svg/>", "A diagram"),
     ],
 )
@@ -34,6 +41,8 @@ def test_formatting_links_and_pictures_are_kept(html):
         ('<img src="a.png" onerror="go()">', '<img src="a.png">'),
         ('<a href="javascript:go()">x</a>', "<a>x</a>"),
         ('<a href="data:text/html,x">x</a>', "<a>x</a>"),
+        ('<a href="java&#9;script:go()//#">x</a>', "<a>x</a>"),
+        ('<p style="position: fixed; background: url(a.png)" src="a.png">x</p>', "<p>x</p>"),
         ('<iframe src="a.html"></iframe><object data="a.svg"></object><form action="a">x</form>', "x"),
         ('<svg onload="go()"><text>label</text></svg>x', "x"),
         ("</div></div><b>x", "<b>x</b>"),
@@ -41,6 +50,20 @@ def test_formatting_links_and_pictures_are_kept(html):
 )
 def test_active_content_is_removed(html, expected):
     assert clean_html(html) == expected
+
+
+def inline_styles(html):
+    elements = BeautifulSoup(html, "html.parser").find_all(style=True)
+    return {re.sub(r"\s", "", style) for element in elements for style in element["style"].split(";")} - {""}
+
+
+@pytest.mark.slow
+def test_listings_and_the_progress_page_keep_their_layout():
+    listing = HighlightedCode("def f():\n    pass\n", language="python")._repr_html_()
+    progress = render_overview(read_overview(labs_in(ROOT)), ROOT, is_home_page=False)
+    assert {"font-family:monospace", "padding-left:8ch"} <= inline_styles(clean_html(listing))
+    for html in listing, progress:
+        assert inline_styles(clean_html(html)) == inline_styles(html)
 
 
 @pytest.mark.slow

@@ -215,4 +215,4 @@ def test_a_cells_detail_ignores_the_short_form():
 def test_a_term_gets_another_colour_only_if_its_own_is_taken():
     state = {"log": log(1, 2, 8, 10)}
     page = html(Comparison("", [table("log", state, state)]))
-    assert re.findall(r"background: (#\w{6})", page) == [COLOURS[index] for index in (0, 1, 3, 2)] * 2
+    assert re.findall(r"background-color: (#\w{6})", page) == [COLOURS[index] for index in (0, 1, 3, 2)] * 2
