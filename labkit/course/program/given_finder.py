@@ -48,6 +48,9 @@ def _where_given_is(name: str) -> str:
     if has_only_packaged_course:
         return f"{missing}. Move this notebook into its lab's folder, which labkit lab --copy-only creates."
 
+    if enclosing_lab and not (enclosing_lab.folder / f"{name}.py").exists():
+        return f"There is no {name}.py in {enclosing_lab.folder}. To restore it, {enclosing_lab.remedy}."
+
     folders_with_module = (
         folder for folder in sorted(labs.glob(f"{lab}_*")) if (folder / f"{name}.py").exists()
     )

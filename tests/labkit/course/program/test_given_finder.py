@@ -1,5 +1,6 @@
 """The advice for a missing ``given.py`` names only folders that exist."""
 
+import shutil
 from types import SimpleNamespace
 
 import pytest
@@ -29,3 +30,14 @@ def test_the_notebook_is_on_another_machine_than_its_kernel(path, advice, monkey
     with pytest.raises(ModuleNotFoundError) as error:
         given_finder.GivenFinder().find_spec("given")
     assert advice in str(error.value)
+
+
+def test_a_deleted_file_is_to_be_restored(tmp_path, monkeypatch):
+    folder = tmp_path / "labs/00_start_here"
+    shutil.copytree(ROOT / "labs" / folder.name, folder, ignore=shutil.ignore_patterns("given.py"))
+    monkeypatch.chdir(folder)
+    shell = SimpleNamespace(user_ns={"__vsc_ipynb_file__": str(folder / "00_start_here.ipynb")})
+    monkeypatch.setattr(given_finder, "notebook_shell", lambda: shell)
+    with pytest.raises(ModuleNotFoundError) as error:
+        given_finder.GivenFinder().find_spec("given")
+    assert str(error.value) == f"There is no given.py in {folder}. To restore it, run labkit lab."
