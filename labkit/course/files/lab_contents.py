@@ -122,9 +122,10 @@ class Lab:
         """Advice for an error message on how to restore a file of the lab, such as "run labkit lab"."""
         if self.is_in_clone:
             return "check out the original with git"
-        # A handout is an instructor's edition of the course. LABKIT_SOURCE is the default for --from.
+        # A handout is an instructor's edition of the course. The course's hub has it installed.
         is_from_handout = os.path.exists(self.root / HANDOUT)
-        if is_from_handout and not os.environ.get("LABKIT_SOURCE"):
+        finds_handout = os.environ.get("LABKIT_SOURCE") or os.environ.get("LABKIT_DEDICATED_HUB")
+        if is_from_handout and not finds_handout:
             return "run labkit lab --from HANDOUT"
         return "copy the original from a course folder" if self.is_standalone else "run labkit lab"
 

@@ -109,6 +109,8 @@ def test_a_file_from_a_handout_is_restored_from_the_handout(tmp_path, monkeypatc
     assert load_lab("90", tmp_path).remedy == "run labkit lab"
     monkeypatch.delenv("LABKIT_SOURCE")
     assert load_lab("90", tmp_path).remedy == "run labkit lab --from HANDOUT"
+    monkeypatch.setenv("LABKIT_DEDICATED_HUB", "1")
+    assert load_lab("90", tmp_path).remedy == "run labkit lab"
 
 
 def git(folder, *arguments):
