@@ -40,6 +40,10 @@ def program_to_check(lab: Lab, question: str) -> tuple[NotebookProgram, list[str
     except NotSaved as problem:
         return current_program(lab, question), [f"{problem} This result may not hold. {SAVE_AND_CHECK}"]
     program = current_program(lab, question, is_saved=is_saved)
+    shell = notebook_shell()
+    may_be_unreadable = shell is not None and program.is_execution_order and not is_strict()
+    if may_be_unreadable and (reason := SavedCells.read(notebook_file(shell)).problem):
+        return program, [f"The grader cannot read this notebook, so this result will not count. {reason}"]
     if program.order.needs_unsaved_cell():
         return program, [
             f"This result depends on a new cell, and the notebook is not saved. {SAVE_AND_CHECK}"

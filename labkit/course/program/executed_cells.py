@@ -51,6 +51,8 @@ class SavedCells(NamedTuple):
 
     cells: Sequence[Cell] = ()
     file_time: float = 0
+    problem: str = ""
+    """Why the grader could not read the file either, such as its size."""
 
     @classmethod
     def read(cls, file: Path | None) -> SavedCells:
@@ -62,7 +64,9 @@ class SavedCells(NamedTuple):
                 return cls(file_time=file.stat().st_mtime, cells=read_notebook(file))
             except NotANotebook:
                 time.sleep(READ_RETRY_S)
-            except OSError, ValueError:  # the file is gone, or is too large
+            except ValueError as error:
+                return cls(problem=str(error))
+            except OSError:  # the file is gone
                 break
         return cls()
 

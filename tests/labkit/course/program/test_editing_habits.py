@@ -8,7 +8,7 @@ import pytest
 from grading.content.course import all_labs, open_lab
 from labkit.course.files.cell_kinds import Cell
 from labkit.course.files.lab import load_lab
-from labkit.course.files.notebook_file import cells_in
+from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX, cells_in
 from labkit.course.program import progress_file
 from labkit.course.program.current import checked_bundle, current_program
 from labkit.course.program.drafts import replaced_code
@@ -63,6 +63,15 @@ def checked(shell):
     report = shell.run(CHECK, "check-01-1")
     warnings = [line[2:] for line in report.splitlines() if line.startswith("! ")]
     return report[0], [warning.split(", ")[0].split(". ")[0] for warning in warnings]
+
+
+@pytest.mark.slow
+def test_a_tick_says_if_the_notebook_is_too_large_for_the_grader(shell, save):
+    shell.run(RIGHT, EXERCISE)
+    save({EXERCISE: RIGHT, "large": " " * NOTEBOOK_BYTES_MAX})
+    assert checked(shell) == ("✓", ["The grader cannot read this notebook"])
+    save({EXERCISE: RIGHT})
+    assert checked(shell) == ("✓", [])
 
 
 @pytest.mark.slow
