@@ -35,6 +35,9 @@ SELECT = """id => {
 }"""
 ACTIVE = "jupyterapp.shell.currentWidget.content.activeCell.model"
 
+SLOW_PREVIEW = {"markdownviewer-extension/plugin": {"renderTimeout": 600_000}}
+"""The home page must not wait for this delay, which is one second by default."""
+
 
 class Window:
     """A browser window with lab 01, whose set-up cell has run."""
@@ -84,7 +87,8 @@ class Window:
 
 @pytest.fixture(scope="module")
 def served(tmp_path_factory):
-    with jupyterlab(copy_course(tmp_path_factory.mktemp("course"))) as lab, chromium() as browser:
+    course = copy_course(tmp_path_factory.mktemp("course"))
+    with jupyterlab(course, SLOW_PREVIEW) as lab, chromium() as browser:
         yield browser, lab
 
 

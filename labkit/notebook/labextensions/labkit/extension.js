@@ -82,7 +82,9 @@ function refreshHomePage(app, widget, context) {
     const isShown = widget.isVisible && !document.hidden && context.isReady;
     if (!isShown || context.model.dirty || !context.model.toString().startsWith(HOME_MARKER)) return;
     // If the server cannot be reached, the page stays as it is.
-    if (await hasChangedOnDisk(app, context).catch(() => false)) await context.revert();
+    if (!(await hasChangedOnDisk(app, context).catch(() => false))) return;
+    await context.revert();
+    widget.content.update(); // the preview would wait another second, in case somebody is typing
   }
 
   app.shell.currentChanged?.connect(refresh, widget);
