@@ -6,7 +6,7 @@ tests that pass are added to it.
 
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from pathlib import Path
 from typing import Any
 
@@ -41,6 +41,16 @@ def pytest_configure(config: pytest.Config) -> None:
             raise pytest.UsageError(
                 f"There is no lab {lab!r}. Set LAB to a number from {LABS[0]} to {LABS[-1]}."
             )
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collect_file(file_path: Path) -> Generator[None, list[pytest.Collector], list[pytest.Collector]]:
+    """Search only the modules that have a doctest, because every worker would import and scan them all."""
+    collectors = yield
+    doctests = [one for one in collectors if type(one).__name__ == "DoctestModule"]
+    if doctests and b">>>" not in file_path.read_bytes():
+        return [one for one in collectors if one not in doctests]
+    return collectors
 
 
 def plain_id(nodeid: str) -> str:

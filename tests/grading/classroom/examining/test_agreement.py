@@ -110,7 +110,7 @@ def graded(id, folder, answer, host="process"):
     return Grading(Settings(), folder / "out", host, "soak").grade(submission)
 
 
-LABS = [id for id in all_labs() if open_lab(id).exercises]
+LABS = [id for id in all_labs() if id != "00"]  # it has no exercises
 
 
 QUICK_LABS = ("01", "02", "24")
