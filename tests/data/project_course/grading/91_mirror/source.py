@@ -28,7 +28,6 @@ class Mirror(Node):
     def on_start(self):
         raise NotImplementedError("Exercise 91.2: write the mirror")
 
-
 # %% check=91.1
 check("91.1")
 
@@ -62,12 +61,10 @@ assert output.strip() == "[2, 5]"
 # %% run
 from labkit import node_harness
 
-
 def responds(program):
     node = node_harness(program, "Server", "n1", clients=("c1",))
     node.deliver("c1", Add(2))
     assert node.sent_to("c1", Sum) == Sum(2)
-
 
 with your_code():
     verify(responds, load_project().Server)
