@@ -89,6 +89,8 @@ def check(
     earns no points. Each call draws new faults, unless you pass the `seed` that a report names. With
     `address`, the nodes run on that Ray cluster.
     """
+    if should not in ("pass", "fail"):
+        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
     if is_on_ray(on, seed=seed, address=address):
         if budget or should != "pass":
             raise TypeError('a test on real processes takes no budget= or should=. Remove it, or on="ray"')
@@ -110,9 +112,6 @@ def check(
 @watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's
 def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> list[Report]:
     """Like ``check``, but show nothing. Return its report, then those of the passes that it settled."""
-    if should not in ("pass", "fail"):
-        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
-
     # Read these before the learner's code runs, since it could change the directory or the environment.
     lab = lab_of(exercise)
     strict = is_strict()

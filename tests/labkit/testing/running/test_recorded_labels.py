@@ -13,7 +13,7 @@ def test_a_recorded_cluster_has_the_current_labels(monkeypatch):
     class Query:
         __label__ = "a new label"
 
-    monkeypatch.chdir(Path(__file__).parents[3] / "labs" / "05_quorums")
+    monkeypatch.chdir(Path(__file__).parents[4] / "labs" / "05_quorums")
     monkeypatch.setenv("LABKIT_CLUSTER", "recorded")
     monkeypatch.setitem(sys.modules, "given", SimpleNamespace(Query=Query))
     arrows = spacetime(start_cluster(Node, recorded="handoff")).scene.arrows

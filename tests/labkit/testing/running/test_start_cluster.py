@@ -18,7 +18,7 @@ from labkit.testing.running.recorded_cluster import Recorded
 from labkit.testing.running.start_cluster import start_cluster
 from tests.testkit import cluster_programs
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[4]
 LIVE_ONLY = {"since"}
 """What only a panel asks, and of a cluster that goes on."""
 
