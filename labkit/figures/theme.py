@@ -3,6 +3,8 @@
 Colour identifies the node, and depends only on its name. The hues are based on Okabe-Ito, darkened so that a
 line has a contrast of 3:1 on paper and on a fault band. Red is reserved for violations. Message types and
 commit status are shown by dashes, shapes and text, so readers can recognize them without colour.
+
+In a short run's diagram, a message is dashed only while it is in flight. A tinted line marks a leader.
 """
 
 import hashlib

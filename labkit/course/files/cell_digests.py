@@ -1,4 +1,4 @@
-"""The hashes by which the course records a released cell's text (see "Stored formats" in the manual)."""
+"""The hashes by which the course records a released cell's text (see tests/data/released/README.md)."""
 
 import hashlib
 import json

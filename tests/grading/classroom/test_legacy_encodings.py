@@ -18,7 +18,7 @@ from tests.testkit.mirror import FILE, FORGETFUL, NAME, REFERENCE, notebook
 
 pytestmark = pytest.mark.slow
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "upgrading.md"
+SCRIPT = Path(__file__).resolve().parents[3] / "docs" / "convert_to_utf8.py"
 SIGNATURE = "# Zoë’s program\n"
 PROGRAM = SIGNATURE + REFERENCE
 SETTINGS = """
@@ -40,9 +40,7 @@ LAYOUTS = {
 
 def convert():
     """Run the manual's script as it says, and return its output."""
-    section = PAGE.read_text(encoding="utf-8").partition("### Convert files to UTF-8")[2]
-    write_files(".", {"convert.py": re.search(r"(?s)```python\n(.*?)```", section)[1]})
-    return subprocess.run([sys.executable, "convert.py"], capture_output=True, text=True, check=True).stdout
+    return subprocess.run([sys.executable, SCRIPT], capture_output=True, text=True, check=True).stdout
 
 
 @contextmanager
