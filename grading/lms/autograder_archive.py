@@ -22,6 +22,7 @@ from typing import Any
 
 import labkit
 from grading.classroom.configuration.course_settings import Settings
+from grading.classroom.reading.check_data import data_files
 from grading.classroom.records.safe_output import require_replaceable
 from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.course.files.location import PACKED
@@ -122,7 +123,7 @@ def _copy_lab(lab: CourseLab, folder: Path) -> None:
     wanted = ("datasets/", *(f"labs/{needed.name}/" for needed in labs))
     files = {name: path for name, path in learners_files(lab.lab.root).items() if name.startswith(wanted)}
     for needed in labs:
-        paths = [*needed.files("source"), *(needed.files("hidden") if needed is lab else ())]
+        paths = [*needed.files("source"), *(_hidden_files(lab) if needed is lab else ())]
         project_solutions = (source.parent / REFERENCE_PROGRAM for source in needed.files("source"))
         paths += filter(Path.is_file, project_solutions)
         files |= {f"grading/labs/{path.relative_to(needed.own.parent).as_posix()}": path for path in paths}
@@ -130,6 +131,13 @@ def _copy_lab(lab: CourseLab, folder: Path) -> None:
     for name, path in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(path, folder / name)
+
+
+def _hidden_files(lab: CourseLab) -> list[Path]:
+    """Return the hidden checks, and the data beside them that they may read."""
+    checks = lab.files("hidden")
+    code = "\n".join(map(read_text, checks))
+    return [*checks, *(path for path in data_files(lab, code).values() if path.is_relative_to(lab.own))]
 
 
 def _with_bases(lab: CourseLab) -> Iterator[CourseLab]:

@@ -57,7 +57,7 @@ class Disk:
             unsynced.append(_torn(first_lost))
         self.sync()
         self.fields = dict(self._synced)
-        # These texts are part of a trace's digest. To reword them, change ``nodes.wording``.
+        # These texts are part of a trace's digest. To reword them, change ``nodes.text.wording``.
         if lost_count == 1:
             return f"its last unsynced save is {damage}"
         return f"its last {lost_count} unsynced saves are {damage}"

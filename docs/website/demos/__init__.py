@@ -12,7 +12,7 @@ from docs.website.demos.layout import ROOT
 DEMOS = {
     "cap": (cap.write, ["labs/07_*/explorer", "datasets"]),
     "raft": (raft.write, ["labs/09_*", "grading/labs/09_*", "grading/content"]),
-    "classroom": (classroom.write, ["grading/[a-z]*"]),
+    "classroom": (classroom.write, ["grading/[a-km-z]*", "grading/lms"]),
 }
 """Each demonstration's writer, and the folders that it depends on besides the kit and this package."""
 

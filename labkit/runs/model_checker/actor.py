@@ -280,9 +280,16 @@ def may_use_random(role: type) -> bool:
     ``trace_report`` counts as a use, because it reads the incarnation from the generator's seed.
     """
     code = NodeCode(role, follows_any_name=True)
-    functions = [variable.value for _, variable in code.variables() if type(variable.value) is FunctionType]
-    has_unread_code = any(map(_is_installed, [*role.__mro__, *functions]))
+    values = [variable.value for _, variable in code.variables()]
+    definitions = [value for value in values if isinstance(value, type | FunctionType)]
+    is_from_exec = any(map(_is_from_exec, definitions))
+    has_unread_code = is_from_exec or any(map(_is_installed, [*role.__mro__, *definitions]))
     return has_unread_code or not code.names.isdisjoint({"random", "trace_report"})
+
+
+def _is_from_exec(definition: Any) -> bool:
+    """Whether a function has no file, as under ``python -c``. ``NodeCode`` skips it."""
+    return isinstance(definition, FunctionType) and definition.__code__.co_filename == "<string>"
 
 
 def _is_installed(definition: Any) -> bool:

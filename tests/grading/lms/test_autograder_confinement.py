@@ -139,3 +139,11 @@ def test_nothing_is_graded_with_unusable_permissions(instructor, base, spoil, re
     spoil(base)
     status, log, results = run(base, instructor.notebook(**SOLVED))
     assert (status, results, reason in log) == (1, None, True), log
+
+
+def test_the_archive_has_the_secret_data_of_hidden_checks(instructor):
+    (instructor.lab.own / "cases.json").write_text("[1]")
+    write_files(".", {"course.toml": '[grading]\nsecret = "key"', "key": "hush"})
+    instructor.run("export", "autograder", "--lab", "90", "--to", "upload")
+    with zipfile.ZipFile("upload.zip") as archive:
+        assert archive.read("grading/labs/90_tiny/cases.json") == b"[1]"

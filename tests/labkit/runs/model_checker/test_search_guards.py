@@ -4,7 +4,7 @@ import random
 import weakref
 
 import pytest
-from packaging.version import parse
+from packaging.version import Version, parse
 
 from labkit import Node, System, message
 from labkit.nodes.facts import RAISED
@@ -211,3 +211,14 @@ class CallsAnInstalledPackage(Node):
 )
 def test_incarnations_are_merged_only_if_a_node_cannot_draw_random_numbers(role, expected):
     assert may_use_random(role) == expected
+
+
+def test_code_that_is_not_read_may_use_random():
+    class UsesAnInstalledClass(Node):
+        def on_start(self):
+            self.choice = Version(self)
+
+    namespace = {"Node": Node, "__name__": "__main__"}
+    exec("class Typed(Node):\n    def on_start(self): self.random.random()", namespace)
+    assert may_use_random(UsesAnInstalledClass)
+    assert may_use_random(namespace["Typed"])
