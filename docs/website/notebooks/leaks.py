@@ -1,7 +1,8 @@
 """Search a built website for solutions, hidden checks, hints and local paths.
 
-Run it on any folder with ``python -m docs.website.notebooks.leaks FOLDER``. It finds copied text and names.
-It cannot find a paraphrase, or text in a raster image.
+Run it on any folder with ``python -m docs.website.notebooks.leaks FOLDER``. It looks for runs of ten words,
+lines of five or more, and compound names. The descriptions of the real bugs are exempt, and so is text in a
+student's files other than the notes. It cannot find a paraphrase, or text in a raster image.
 """
 
 import argparse

@@ -259,7 +259,7 @@ def _require_current_imports(folder: Path, labs: Mapping[str, CourseLab], files:
             )  # as in ``require_solvable``
             raise error_class(
                 f"In lab {lab.id}, {missing}, which this labkit does not have. Nothing was changed. "
-                "Correct the lab's imports (docs/upgrading.md lists the renames), and run build."
+                "Correct the lab's imports (see docs/upgrading.md), and run build."
             )
 
 
