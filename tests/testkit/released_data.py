@@ -1,5 +1,6 @@
 """Access to the files that earlier releases wrote; see ``tests/data/released/README.md``."""
 
+import re
 import tarfile
 from functools import cache
 from pathlib import Path, PurePosixPath
@@ -12,12 +13,14 @@ SMALL_ARCHIVES = ("files.tar.xz", "622ba01/files.tar.xz")
 def unpack(archive: Path, folder: Path, under: str = "") -> Path:
     """Write the regular files of a tar archive into `folder`, owned by the current user. Return `folder`.
 
-    With `under`, write only the contents of that folder of the archive.
+    With `under`, write only the contents of that folder of the archive. A lab's sources move to
+    ``grading/labs``, as docs/upgrading.md says.
     """
     with tarfile.open(archive) as members:
         for member in members:
-            if member.isfile() and Path(member.name).is_relative_to(under):
-                target = folder / Path(member.name).relative_to(under)
+            name = Path(re.sub(r"^grading/(?=\d\d_)", "grading/labs/", Path(member.name).as_posix()))
+            if member.isfile() and name.is_relative_to(under):
+                target = folder / name.relative_to(under)
                 target.parent.mkdir(parents=True, exist_ok=True)
                 target.write_bytes(members.extractfile(member).read())
     return folder
