@@ -47,6 +47,7 @@ PROGRAM_FILES = {"ada": ["raft.py", "sharded_store.py"], "bob": ["primary_backup
 MIGRATED_IMPORTS = {
     "from labkit import by_hand, dice": "from labkit import node_harness as by_hand, seeded_random as dice",
     "from labkit import by_hand, load_project": "from labkit import node_harness as by_hand, load_project",
+    "from labkit.notebook.demonstrations import": "from labkit.course.study.demonstrations import",
     "from labkit.judging.goals import": "from labkit.testing.verdicts.goals import",
     "from checks import KeyValueModel": "from checks.limits import KeyValueModel",
     "from checks_driver import": "from checks.driver import",
