@@ -29,14 +29,16 @@ def words(value: Any) -> str:
 
 
 def counted(number: int, noun: str, plural: str = "") -> str:
-    """Format a count with its noun. By default, the plural adds "es" after h or s, and otherwise "s".
+    """Format a count with its noun. By default, the plural adds "es" after s or sh, and otherwise "s".
 
     >>> counted(1, "vote"), counted(1200, "crash"), counted(2, "entry", "entries")
     ('1 vote', '1,200 crashes', '2 entries')
+    >>> counted(2, "path"), counted(2, "epoch")
+    ('2 paths', '2 epochs')
     """
     if number == 1:
         return f"{number} {noun}"
-    ending = "es" if noun[-1] in "hs" else "s"
+    ending = "es" if noun.endswith(("s", "sh")) else "s"
     return f"{number:,} {plural or noun + ending}"
 
 
