@@ -200,12 +200,13 @@ class SlipDayLedger:
         for lab in labs:
             candidates = self._find(lab, student)
             has_on_time_points = any(one.saved and one.is_on_time and one.score for one in candidates)
-            is_improvement = has_on_time_points or (len(candidates) > 1 and not candidates[0].saved)
+            may_have_on_time_points = len(candidates) > 1 and not candidates[0].saved
             due = self._settings.due(lab)
             time = due.timestamp() if due else 0.0
             for index, candidate in enumerate(candidates):
                 time = max(time, candidate.saved.timestamp()) if candidate.saved else time
-                claims.append(((is_improvement and index > 0, time), lab, index))
+                is_improvement = index > 0 and (has_on_time_points or may_have_on_time_points)
+                claims.append(((is_improvement, time), lab, index))
         return [(lab, index) for _, lab, index in sorted(claims)]
 
     def _labs_by_due_date(self) -> list[str]:

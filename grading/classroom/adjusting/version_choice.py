@@ -30,10 +30,8 @@ def candidates_of(versions: Sequence[Record], settings: Settings) -> list[Record
     latest = versions[-1]
     if not is_from_home(latest):
         return [latest]
-    on_time = [
-        index for index, one in enumerate(versions) if not settings.is_late(lab_of(one), saved_at(one))
-    ]
-    first, *later = versions[max(on_time, default=0) :]
+    last_on_time = settings.last_on_time(lab_of(latest), map(saved_at, versions))
+    first, *later = versions[last_on_time:]
     if _lacks_total(first):  # the grade to beat is unknown
         return [first]
     graded = [one for one in (first, *later) if checks_were_run(one) and has_grade(one)]

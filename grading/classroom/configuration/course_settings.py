@@ -7,6 +7,7 @@
 
 import hashlib
 import hmac
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, tzinfo
 from pathlib import Path
@@ -89,6 +90,10 @@ class Settings:
         """Whether `time` is known to be after the class's due date and its grace period."""
         due = self.due(lab)
         return bool(due and time and self.late_policy.days(due, time))
+
+    def last_on_time(self, lab: str, times: Iterable[datetime | None]) -> int:
+        """Return the index of the last of `times` that is not known to be late, or 0 if all are late."""
+        return max((index for index, time in enumerate(times) if not self.is_late(lab, time)), default=0)
 
     def max_slip_days(self, lab: str) -> int:
         """Return how many slip days a student may use for one lab."""

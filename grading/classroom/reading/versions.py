@@ -37,8 +37,7 @@ def versions_to_grade(latest: Location, settings: Settings) -> list[LocatedVersi
     if len(stored) == 1 and not is_from_home:
         return [LocatedVersion(latest, None)]
 
-    on_time = [index for index, one in enumerate(stored) if not settings.is_late(latest.lab, one.saved)]
-    first = max(on_time, default=0)
+    first = settings.last_on_time(latest.lab, (one.saved for one in stored))
     if not is_from_home:
         first = min(first, len(stored) - 2)
 

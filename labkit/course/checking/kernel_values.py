@@ -12,10 +12,10 @@ from labkit.loading.analysis.selection import select
 from labkit.loading.analysis.statements import names_defined_by, statements_in
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import own_sources
+from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.plain_data.plain_text import counted
 
-SCALARS = (type(None), bool, int, float, str, bytes)
-CONTAINERS = (list, tuple, dict, set, frozenset)
+CONTAINERS = frozenset({list, tuple, dict, set, frozenset})
 DEPTH_MAX = 4
 """Containers are compared down to this depth, which also ends a cycle."""
 
@@ -24,7 +24,7 @@ def differing_variables(bundle: Bundle, kernel: Mapping[str, Any]) -> Iterator[s
     """Yield a warning for each plain variable that the answers need, and whose two values differ."""
     sources = own_sources(bundle.sections)
     needed = select(sources).needed & names_defined_by(statements_in(sources))
-    names = [name for name in sorted(needed & kernel.keys()) if type(kernel[name]) in SCALARS + CONTAINERS]
+    names = [name for name in sorted(needed & kernel.keys()) if type(kernel[name]) in SCALARS | CONTAINERS]
     graded = bundle.load().namespace if names else {}
     for name in filter(graded.__contains__, names):
         if _comparable(kernel[name]) != _comparable(graded[name]):

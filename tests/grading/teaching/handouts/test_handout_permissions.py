@@ -1,4 +1,4 @@
-"""A handout is as readable as its folder, and a student who cannot read it is told so."""
+"""A handout is as readable as its folder, and a student who cannot read it gets an error message."""
 
 import os
 import shutil
