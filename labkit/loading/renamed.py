@@ -80,12 +80,18 @@ RENAMED = {
     "labkit.notebook.tour": "labkit.course.tour",
     "labkit.notebook.datasets": "labkit.course.files.datasets",
     "labkit.notebook.demonstrations": "labkit.course.study.demonstrations",
+    "labkit.notebook.course.lab": "labkit.course.files.lab",
+    "labkit.notebook.program.answers": "labkit.course.program.answers",
+    "labkit.notebook.program.exercise": "labkit.course.program.exercise",
+    "labkit.notebook.study.predictions": "labkit.course.study.predictions",
+    "labkit.shrinking.shrink": "labkit.reports.shrinking.shrink",
 }
 """The current dotted name of each module or function that learners may have copied into their own code.
 
 It covers the imports that a released notebook or the API reference showed, those that a learner needed to
-write tests like the labs' checks, and those that run when a recording's given code is loaded. A current name
-must never be an old one.
+write tests like the labs' checks, and those that run when a recording's given code is loaded. An update
+writes the current names into learners' files, so when one of those moves, it gets an entry too. A current
+name must never be an old one.
 """
 STAR_IMPORTED = ("all_orders", "by_hand", "dice", "questions")
 """The old names that ``from labkit import *`` defined."""
