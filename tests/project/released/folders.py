@@ -41,6 +41,11 @@ PASSED = {
         ("29", "ada"): "29.1",
         ("29", "bob"): "",
     },
+    "4b602fab": {
+        ("01", "ada"): "1.1 1.2 1.3 1.4 1.5 1.6 1.7 1.8 1.9 1.A 1.D 1.R",
+        ("01", "bob"): "1.1 1.2 1.3 1.4 1.5",
+        ("24", "ada"): "24.1 24.2 24.3 24.4",
+    },
 }
 """The milestones and exercises that passed each release's public checks, by lab and student."""
 FILES = {
@@ -95,6 +100,7 @@ def class_folder(release, folder):
     """Unpack the instructor's class folder."""
     unpack(RELEASED / release / "class.tar.xz", folder)
     _restore_paths(folder, "grades/.last_run*.json", b"CLASS")
+    _restore_paths(folder, "submitted/.homes.json", b"CLASS")
     return folder
 
 

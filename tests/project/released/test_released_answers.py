@@ -158,7 +158,7 @@ def test_every_prediction_is_read(updated_folder):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "lab", "student"),
-    [(release, *one) for release in ("3aba0b96", "0e90a72a") for one in PASSED[release]],
+    [(release, *one) for release in ("3aba0b96", "0e90a72a", "4b602fab") for one in PASSED[release]],
 )
 def test_the_same_checks_pass(release, lab, student, updated_folder, capsys):
     assert passed_in(updated_folder(student), lab, capsys) == set(PASSED[release][lab, student].split())

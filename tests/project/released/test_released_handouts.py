@@ -94,7 +94,7 @@ def solutions(folder: Path) -> set[str]:
     return {id for path in folder.glob("labs/*/answers.json") for id in json.loads(path.read_bytes())}
 
 
-@releases("cc777ccb", "0bbb2870", "0e90a72a")
+@releases("cc777ccb", "0bbb2870", "0e90a72a", "4b602fab")
 def test_the_updated_handout_is_copied_whole(updated_handout, tmp_path):
     run_update(updated_handout, tmp_path, NEWER)
 

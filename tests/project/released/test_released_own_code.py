@@ -15,9 +15,10 @@ from tests.project.released.folders import lab_folder, releases, run_in_kernel, 
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import cells, source
 
-pytestmark = [pytest.mark.slow, releases("0e90a72a")]
+pytestmark = pytest.mark.slow
 
 
+@releases("0e90a72a")
 def test_saved_answers_pass_with_a_helper_that_has_old_imports(updated_folder):
     folder = updated_folder("ada")
     assert b"labkit.judging.goals" in (folder / ".labkit" / "answers" / "01.json").read_bytes()
@@ -31,6 +32,7 @@ def test_saved_answers_pass_with_a_helper_that_has_old_imports(updated_folder):
         assert report.passed, str(report)
 
 
+@releases("0e90a72a")
 @pytest.mark.parametrize(
     ("student", "name", "count"),
     [
@@ -71,6 +73,7 @@ def has_figure(cell):
     return any(kind.startswith("image/") or "vega" in kind for kind in kinds)
 
 
+@releases("0e90a72a")
 def test_a_students_own_test_file_passes(updated_folder):
     folder = lab_folder(updated_folder("bob"), "24")
 
@@ -79,3 +82,12 @@ def test_a_students_own_test_file_passes(updated_folder):
 
     assert done.returncode == pytest.ExitCode.OK, done.stdout + done.stderr
     assert "1 passed" in done.stdout
+
+
+@releases("4b602fab")
+def test_the_imports_that_an_earlier_update_wrote_are_migrated_again(updated_folder):
+    (path,) = lab_folder(updated_folder("ada"), "01").glob("01_*.ipynb")
+
+    (cell,) = run_in_kernel([texts(path)["own-imports"]], path.parent)
+
+    assert cell.outputs[0].text == "01 2 crashes\n"

@@ -61,3 +61,21 @@ def test_practice_continues_with_new_then_skipped_then_answered_questions(schedu
             session.submit([part.answer_text for part in session.question.parts])
         session.show_next()
     assert order == [*range(3, count + 1), 2, 1]
+
+
+@releases("4b602fab")
+@pytest.mark.parametrize(
+    ("number", "marks"),
+    [(1, [("48", True), ("27", True), ("21", True)]), (2, [("21", True), ("12", False), ("9", True)])],
+)
+def test_a_question_is_shown_with_its_stored_answers(number, marks):
+    assert [(mark.typed, mark.is_correct) for mark in practice("01", number).marks] == marks
+
+
+@releases("4b602fab")
+@pytest.mark.parametrize(
+    ("number", "answer"),
+    [(1, "1. C1 runs connect"), (2, "It is safe. ✗ Incorrect."), (3, "It is safe. ✓ Correct.")],
+)
+def test_a_schedule_question_is_shown_with_its_stored_answer(number, answer):
+    assert practice("01", number, schedules=True).notice.startswith(f"Your latest answer: {answer}")
