@@ -430,7 +430,9 @@ class TestInNotebooks:
         assert "Outcome:    yes" in cell(outcome, "run-01-a_outcome")
 
     def test_an_exception_is_shown_where_a_lab_falls_back_on_a_recording(self, cell):
-        source = "from labkit.nodes import stops\nwith stops.ignored():\n    simulate(Raising, **SETUP)"
+        source = (
+            "from labkit.nodes.handles import stops\nwith stops.ignored():\n    simulate(Raising, **SETUP)"
+        )
         assert "n1 raised KeyError" in cell(source, "run-07-a")
 
     def test_results_display_as_summaries(self, cell):
