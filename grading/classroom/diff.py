@@ -18,6 +18,7 @@ from grading.classroom.records.record import (
     Record,
     checks_of,
     final_score,
+    has_grade,
     mark_text,
     question_points,
     saved_at,
@@ -72,6 +73,10 @@ def _last_two_gradings(store: Store, key: Key) -> tuple[Record, Record] | None:
 
 def _changed_points(old: Record, new: Record) -> list[str]:
     """Return a heading and a line for each change in points, or no lines if there is none."""
+    if has_grade(old) and not has_grade(new):
+        reasons = [f"  {printable(flag)}" for flag in new["flags"]]
+        return [printable(f"{label(new)}: {final_score(old):g} -> no grade"), *reasons]
+
     has_policy = stores_policy(old) and stores_policy(new)
     by_checks = list(_changed_checks(old, new))
     by_policy = list(_changed_policy(old, new)) if has_policy else []

@@ -77,3 +77,18 @@ def test_the_log_of_collections_proves_that_an_edit_is_late(release, tmp_path, m
 
     origin = json.loads(Path("submitted/ada/.01_messages_and_failures.json").read_bytes())
     assert origin["changed_after"] == collection["time"]
+
+
+@releases("4b602fab")
+def test_diff_lists_an_untouched_lab_that_no_longer_has_a_grade(release, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(class_folder(release, tmp_path))
+    run(f"{GRADE} --lab 24 --student bob")
+    capsys.readouterr()
+
+    run("diff grades")
+
+    assert capsys.readouterr().out.splitlines() == [
+        "bob/24_primary_backup_project: 0 -> no grade",
+        "  nothing handed in: the lab in the home directory is untouched",
+        "Points changed in 1 of 1 regraded submission.",
+    ]
