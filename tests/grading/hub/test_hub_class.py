@@ -202,7 +202,7 @@ def run_lab_00(students):
 
 
 def solve_exercises(students):
-    """Each student solves the first exercise, or all of 09a. The last one then reverts the first answer."""
+    """Each student solves the first exercise, or all of 09a. The last one then breaks the first answer."""
     cells = list(LAB.exercises.values())[: 4 if FULL else 1]
     for student in students:
         student.save()
@@ -213,7 +213,8 @@ def solve_exercises(students):
             assert "✓" in outputs
             assert student.evaluate("tour.passed", "await tour.play()")
             assert student.evaluate("__import__('ray').is_initialized()")
-    students[-1].edit({LAB.ids[cells[0]]: cells[0].released})
+    does_nothing = cells[0].released.replace("raise NotImplementedError", "print")
+    students[-1].edit({LAB.ids[cells[0]]: does_nothing})
     for student in students:
         student.save()
 
