@@ -39,6 +39,22 @@ shorten(type(get_ipython().display_formatter.formatters["text/plain"]))
 del shorten
 """
 """Code that truncates the text of a displayed value, so that a cell may end with a very large one."""
+SPLIT_PRINTS = f"""
+def split(stream, size):
+    whole = stream._flush_buffers
+    def in_pieces(self):
+        for parent, text in whole(self):
+            for start in range(0, len(text), size):
+                yield parent, text[start : start + size]
+    stream._flush_buffers = in_pieces
+split(type(__import__("sys").stdout), {OUTPUT_CHARS_MAX // 20})
+del split
+"""
+"""Code that keeps each message of printed text within ``SOCKET_LIMITS``, so that the text is counted.
+
+The kernel normally sends 0.2 s of output at once, and ZeroMQ silently drops a message that is too large.
+The public ``write`` cannot be replaced, because IPython restores it after each cell.
+"""
 
 
 class KernelDied(Exception):
@@ -183,7 +199,7 @@ def start_kernel(config: pytest.Config, launch: Callable[[float], RunningKernel]
 def _start_once(config: pytest.Config, launch: Callable[[float], RunningKernel]) -> RunningKernel:
     timeout_s = config.option.nbval_kernel_startup_timeout * slowdown(config)
     kernel = launch(timeout_s)
-    run_quietly(kernel, EXIT_RAISES + SHORTEN_VALUES, timeout_s)
+    run_quietly(kernel, EXIT_RAISES + SHORTEN_VALUES + SPLIT_PRINTS, timeout_s)
     return kernel
 
 

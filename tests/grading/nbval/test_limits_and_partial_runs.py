@@ -33,10 +33,18 @@ def lab(tmp_path):
         (RETRYING, 5, "Timeout of 5 seconds exceeded"),
         ("while True: print('x' * 10_000)", 100, "output exceeded 20,000,000 characters"),
         ("while True: display('x' * 100_000)", 100, "output exceeded 20,000,000 characters"),
-        ("print('x' * 100_000_000)", 100, "waiting for output"),
+        ("print('✓' * 50_000_000)", 100, "output exceeded 20,000,000 characters"),
+        ("display({'text/html': 'x' * 100_000_000}, raw=True)", 100, "waiting for output"),
         ("raise ValueError('x' * 3_000_000)", 100, "characters are left out"),
     ],
-    ids=["ignores interrupts", "prints", "displays", "one huge message", "a huge exception"],
+    ids=[
+        "ignores interrupts",
+        "prints",
+        "displays",
+        "one huge print",
+        "one huge message",
+        "a huge exception",
+    ],
 )
 def test_a_cell_that_exceeds_a_limit_is_only_flagged(lab, tmp_path, cell, seconds, message):
     hand_in(lab, tmp_path, "ada", cell, ex1=ADD, ex2=DOUBLE)
