@@ -19,6 +19,7 @@ from grading.classroom.records.record import (
     checks_of,
     final_score,
     has_grade,
+    is_waived,
     mark_text,
     question_points,
     saved_at,
@@ -74,8 +75,11 @@ def _last_two_gradings(store: Store, key: Key) -> tuple[Record, Record] | None:
 def _changed_points(old: Record, new: Record) -> list[str]:
     """Return a heading and a line for each change in points, or no lines if there is none."""
     if has_grade(old) and not has_grade(new):
-        reasons = [f"  {printable(flag)}" for flag in new["flags"]]
-        return [printable(f"{label(new)}: {final_score(old):g} -> no grade"), *reasons]
+        reasons = ["the settings make this lab worth 0 points"] if is_waived(new) else new["flags"]
+        lines = [f"{label(new)}: {final_score(old):g} -> no grade", *(f"  {reason}" for reason in reasons)]
+        return list(map(printable, lines))
+    if has_grade(new) and not has_grade(old):
+        return [printable(f"{label(new)}: no grade -> {final_score(new):g}")]
 
     has_policy = stores_policy(old) and stores_policy(new)
     by_checks = list(_changed_checks(old, new))
@@ -114,7 +118,8 @@ def _changed_marks(store: Store, key: Key) -> Iterator[str]:
 def _is_same_grading(old: Record, new: Record) -> bool:
     """Return True if both records come from the same grading run and award the same points."""
     is_same_run = (old.get("inputs"), old.get("graded_at")) == (new.get("inputs"), new.get("graded_at"))
-    return is_same_run and old["questions"] == new["questions"] and not any(_changed_policy(old, new))
+    has_same_results = old["questions"] == new["questions"] and has_grade(old) == has_grade(new)
+    return is_same_run and has_same_results and not any(_changed_policy(old, new))
 
 
 def _changed_checks(old: Record, new: Record) -> Iterator[str]:

@@ -92,3 +92,34 @@ def test_diff_lists_an_untouched_lab_that_no_longer_has_a_grade(release, tmp_pat
         "  nothing handed in: the lab in the home directory is untouched",
         "Points changed in 1 of 1 regraded submission.",
     ]
+
+
+@releases("4b602fab")
+@pytest.mark.parametrize(
+    ("settings", "student", "lines"),
+    [
+        (
+            "[labs.24.adjustments]\nbob = { points = 0 }",
+            "bob",
+            ["bob/24_primary_backup_project: no grade -> 0"],
+        ),
+        (
+            '[points]\n"24.1" = 0\n"24.2" = 0\n"24.3" = 0\n"24.4" = 0',
+            "ada",
+            ["ada/24_primary_backup_project: 100 -> no grade", "  the settings make this lab worth 0 points"],
+        ),
+    ],
+    ids=["an adjustment", "a waived lab"],
+)
+def test_diff_lists_a_grade_that_the_settings_give_or_withdraw(
+    release, settings, student, lines, tmp_path, monkeypatch, capsys
+):
+    monkeypatch.chdir(class_folder(release, tmp_path))
+    run(f"{GRADE} --lab 24 --student bob")
+    Path("course.toml").write_text(f"{Path('course.toml').read_text()}\n{settings}\n")
+    run(f"{GRADE} --lab 24 --student {student}")
+    capsys.readouterr()
+
+    run("diff grades")
+
+    assert "\n".join(lines) in capsys.readouterr().out
