@@ -99,7 +99,7 @@ def test_no_source_file_is_published(built_site):
         ("two generals", LAB_01),
         ("bubblewrap", "docs/grading.html"),
         ("at-most-once", LAB_01),
-        ("happens-before", "labs/02_time_and_order/02a_clocks.html"),
+        ("happens-before", "docs/lecturers.html"),
     ],
 )
 def test_search_leads_to_a_page_with_the_term(browser, built_site, device, term, target):
