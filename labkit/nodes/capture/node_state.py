@@ -21,6 +21,7 @@ from labkit.nodes.capture.given_code import private_names
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Node, Storage, own_attributes
+from labkit.support.interpreter.class_caches import class_cache
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.text import readable
 from labkit.support.state.values import MISSING, Instance, LastChange, Rules, is_unchanged, snapshot
@@ -59,7 +60,7 @@ def _local_snapshot(node: Node, previous: Snapshot) -> Snapshot:
     return Snapshot(copied, display_of(node))
 
 
-@lru_cache(maxsize=64)
+@class_cache
 def _class_defaults(cls: type) -> dict[str, Any]:
     """Return the class attributes, such as ``value = None``, that a method assigns. Others are constants."""
     members: dict[str, Any] = {}
