@@ -100,6 +100,11 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.xdist_group("ray"))  # never run two Ray tests at once
 
 
+def pytest_collection() -> None:
+    """Pause the garbage collector, which would rescan the growing suite while each module is parsed."""
+    gc.disable()
+
+
 def pytest_collection_finish() -> None:
     """Keep the garbage collector from rescanning thousands of collected tests and their modules.
 
@@ -108,3 +113,4 @@ def pytest_collection_finish() -> None:
     gc.collect()
     gc.freeze()
     gc.set_threshold(20_000)
+    gc.enable()

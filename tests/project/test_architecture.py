@@ -125,11 +125,16 @@ def _walk(tree: ast.AST, package: list[str], lazy: bool = False) -> Iterator[Imp
 
 
 @cache
+def parsed(path: Path) -> ast.Module:
+    return ast.parse(path.read_bytes())
+
+
+@cache
 def imports_of(module: str) -> tuple[Import, ...]:
     """All imports of a module of the kit, lazy ones too."""
     path = MODULES[module]
     package = ["labkit", *path.relative_to(KIT).parent.parts]
-    return tuple(_walk(ast.parse(path.read_text()), package))
+    return tuple(_walk(parsed(path), package))
 
 
 def kit_imports(module: str) -> Iterator[tuple[str, Import]]:
@@ -259,7 +264,7 @@ def test_no_threads_below_the_cluster(module: str) -> None:
 @cache
 def grader_imports(module: str) -> set[str]:
     """The modules of the grader that one of them imports."""
-    names = (found.name for found in _walk(ast.parse(GRADER[module].read_text()), []))
+    names = (found.name for found in _walk(parsed(GRADER[module]), []))
     return {name if name in GRADER else name.rpartition(".")[0] for name in names if name[:8] == "grading."}
 
 
@@ -304,9 +309,8 @@ def modules_imported_by(module: str) -> set[str]:
     return {name if name in FILES else name.rpartition(".")[0] for name in names} & FILES.keys()
 
 
-@cache
 def syntax_of(module: str) -> ast.Module:
-    return ast.parse(FILES[module].read_text(encoding="utf-8"))
+    return parsed(FILES[module])
 
 
 def test_the_core_imports_nothing_from_reports_or_notebooks() -> None:

@@ -20,6 +20,8 @@ SUMMARY = pytest.StashKey[str]()
 CRASHED = pytest.StashKey[bool]()
 LAB_NAME = re.compile(r"(\d\d)(?:\.\w+|[a-z]?(?:_\w+(?:\.ipynb)?)?)")
 """Matches a parameter that names a lab or a part of one: "25", "25.3", "07a" or "07a_stores.ipynb"."""
+QUICK = "not slow and not browser"
+ONLY_SHARDED_TESTS = re.compile(rb"(?m)^pytestmark = \[?pytest\.mark\.(?:slow|browser)\b")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -41,6 +43,14 @@ def pytest_configure(config: pytest.Config) -> None:
             raise pytest.UsageError(
                 f"There is no lab {lab!r}. Set LAB to a number from {LABS[0]} to {LABS[-1]}."
             )
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """In ``make test``, do not import a module that has no quick test."""
+    is_test_module = collection_path.match("test_*.py")
+    if config.option.markexpr == QUICK and is_test_module:
+        return bool(ONLY_SHARDED_TESTS.search(collection_path.read_bytes())) or None
+    return None
 
 
 @pytest.hookimpl(wrapper=True)
