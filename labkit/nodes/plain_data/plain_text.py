@@ -29,16 +29,17 @@ def words(value: Any) -> str:
 
 
 def counted(number: int, noun: str, plural: str = "") -> str:
-    """Format a count with its noun. By default, the plural adds "es" after s or sh, and otherwise "s".
+    """Format a count with its noun. By default, the plural adds "s", or "es" as in "crashes" and "batches".
 
     >>> counted(1, "vote"), counted(1200, "crash"), counted(2, "entry", "entries")
     ('1 vote', '1,200 crashes', '2 entries')
-    >>> counted(2, "path"), counted(2, "epoch")
-    ('2 paths', '2 epochs')
+    >>> counted(2, "path"), counted(2, "epoch"), counted(2, "batch"), counted(2, "branch")
+    ('2 paths', '2 epochs', '2 batches', '2 branches')
     """
     if number == 1:
         return f"{number} {noun}"
-    ending = "es" if noun.endswith(("s", "sh")) else "s"
+    is_sibilant = noun.endswith(("s", "sh", "ch")) and not noun.endswith("epoch")
+    ending = "es" if is_sibilant else "s"
     return f"{number:,} {plural or noun + ending}"
 
 
