@@ -14,7 +14,6 @@ traceback into the learner's cell, and does not crash the check.
 import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Protocol
 
@@ -94,7 +93,7 @@ class LocalHandle:
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
         self.place({name: self.copy(value) for name, value in storage.items()}, life)
         run = self._run_untimed if now_us is None else self._run
-        return run(now_us, "on_start")
+        return run(now_us, "on_start", ())
 
     def place(
         self, storage: Mapping[str, Any], life: int, restore: Callable[[Node], None] | None = None
@@ -118,19 +117,18 @@ class LocalHandle:
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
         run = self._run_untimed if now_us is None else self._run
-        return run(now_us, "on_message", self.copy(source), self.copy(message))
+        return run(now_us, "on_message", (self.copy(source), self.copy(message)))
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
         run = self._run_untimed if now_us is None else self._run
-        return run(now_us, "on_timer", self.copy(timer))
+        return run(now_us, "on_timer", (self.copy(timer),))
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
         if not isinstance(self.node, Client):
             return [("error", f"{self._id} is not a Client, so it cannot invoke {operation.f}.")]
-        client, f, key, value = self.copy((operation.client, operation.f, operation.key, operation.value))
-        operation = replace(operation, client=client, f=f, key=key, value=value)
+        call = self.copy((operation.client, operation.f, operation.key, operation.value))
         run = self._run_untimed if now_us is None else self._run
-        return run(now_us, "on_invoke", operation)
+        return run(now_us, "on_invoke", (_with_call(operation, *call),))
 
     def observe(self) -> dict[str, Any]:
         if self.reads is not None:
@@ -149,7 +147,7 @@ class LocalHandle:
     def repeat(self, handler: str, arguments: tuple[Any, ...], untimed_us: int) -> list[Effect]:
         """As a shadow, run another node's event without a clock. ``time`` then gives `untimed_us`."""
         simulated_time.settings.untimed_us = untimed_us
-        return self._run(None, handler, *arguments)
+        return self._run(None, handler, arguments)
 
     def views_of(self, names: Sequence[str]) -> dict[str, Any]:
         """Return comparable copies of these observable values, leaving out any that cannot be read."""
@@ -166,12 +164,12 @@ class LocalHandle:
         shadow.place(*self._origin)
         return shadow
 
-    def _run_untimed(self, _now_us: int | None, handler: str, *arguments: Any) -> list[Effect]:
+    def _run_untimed(self, _now_us: int | None, handler: str, arguments: tuple[Any, ...]) -> list[Effect]:
         """Like ``_run``, without a clock. If the effects depend on the time, an error replaces them."""
         clock = simulated_time.settings
         clock.untimed_us = still_us(handler)
         clock.untimed_readings.clear()
-        effects = self._run(None, handler, *arguments)
+        effects = self._run(None, handler, arguments)
         self._untimed_events.append((handler, arguments))
         if self.reads and self.reads.time_readings:
             clock.untimed_readings |= self.reads.time_readings
@@ -185,7 +183,7 @@ class LocalHandle:
             return [*(effect for effect in effects if effect[0] == "print"), ("error", error)]
         return effects
 
-    def _run(self, now_us: int | None, handler: str, *arguments: Any) -> list[Effect]:
+    def _run(self, now_us: int | None, handler: str, arguments: tuple[Any, ...]) -> list[Effect]:
         """Call one handler, and return its effects. An exception becomes the last effect."""
         node = self.node
         effects = node._effects
@@ -230,6 +228,14 @@ class LocalHandle:
         if exercise_id_in_stub_error(with_line):  # the name of an exercise's cell would pass for its stub
             return str(error) or "a handler is not written yet"
         return with_line
+
+
+def _with_call(op: Operation, client: str, f: str, key: Any, value: Any) -> Operation:
+    """Replace these four fields of an operation. ``dataclasses.replace`` takes three times as long."""
+    return Operation(
+        op.id, client, op.process, f, key, value, op.result, op.outcome,
+        op.invoked, op.returned, op.invoked_us, op.returned_us, op.arrived_us,
+    )  # fmt: skip
 
 
 def _record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:

@@ -1,5 +1,6 @@
 """A node gets copies of its inputs, so ``is`` between values is false here, as it is in the grader."""
 
+from dataclasses import astuple, fields
 from enum import Enum
 
 import pytest
@@ -114,3 +115,11 @@ def test_comparing_strings_with_is_fails_here_and_in_the_grader(host, operator):
 @pytest.mark.parametrize("members", [frozenset([7, 15]), frozenset(range(40)) - frozenset(range(3, 33))])
 def test_a_copied_set_keeps_its_order_of_iteration(members):
     assert list(copied(members)) == list(members)
+
+
+def test_a_client_gets_every_field_of_its_operation():
+    operation = Operation(*(f"the {field.name}" for field in fields(Operation)))
+    handle = LocalProgram({"Recorder": Recorder}).handle("Recorder", "c1", ["n1"], ["n1", "c1"], "seed")
+    handle.start({}, 1, 0)
+    handle.invoke(operation, 0)
+    assert astuple(handle.node.operation) == astuple(operation)
