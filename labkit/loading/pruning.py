@@ -31,6 +31,7 @@ from labkit.loading.analysis.needed_names import closure, defined_answers
 from labkit.loading.analysis.selection import Choice, select, top_level_breakpoints
 from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, IMPORTS, calls_debugger, imported_names
 from labkit.loading.analysis.statements import Parsed, parsed, rewritten
+from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.sections import Section, main_file, own_sources
 
 DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
@@ -155,7 +156,7 @@ class _StatementLiveness:
 def _is_decorated_factory(statement: ast.stmt) -> bool:
     """Whether this function defines a class and may cache it, so that a call has a lasting effect."""
     is_decorated = isinstance(statement, ast.FunctionDef) and bool(statement.decorator_list)
-    return is_decorated and any(isinstance(node, ast.ClassDef) for node in ast.walk(statement))
+    return is_decorated and any(find_nodes(ast.ClassDef, statement))
 
 
 def _reads_globals(statement: ast.stmt) -> bool:

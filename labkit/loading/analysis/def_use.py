@@ -22,6 +22,7 @@ import inspect
 import types
 import warnings
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import NamedTuple
 
 from labkit.loading.analysis.statement_kinds import IMPORTS, LOADED_BY_DEFAULT, is_always_loaded
@@ -85,10 +86,7 @@ def global_names(
     Class bodies and comprehensions count as running immediately. Nested functions run only when they are
     called, so they count only with `include_functions`.
     """
-    for instruction in dis.get_instructions(code):
-        if instruction.opname in GLOBAL_LOADS:
-            yield instruction.argval
-
+    yield from _loaded_globals(code)
     for inner in code.co_consts:
         if not isinstance(inner, types.CodeType):
             continue
@@ -99,6 +97,11 @@ def global_names(
             yield from global_names(
                 inner, include_functions=include_functions, include_annotations=include_annotations
             )
+
+
+@lru_cache(maxsize=1024)  # every check asks about the same functions, and ``dis`` is slow
+def _loaded_globals(code: types.CodeType) -> tuple[str, ...]:
+    return tuple(step.argval for step in dis.get_instructions(code) if step.opname in GLOBAL_LOADS)
 
 
 def _stored_names(statement: ast.stmt, instructions: list[dis.Instruction]) -> set[str]:

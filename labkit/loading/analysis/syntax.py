@@ -6,10 +6,19 @@ from collections.abc import Iterable, Iterator
 
 def find_nodes[SyntaxNode: ast.AST](kind: type[SyntaxNode], *trees: ast.AST) -> Iterator[SyntaxNode]:
     """Yield the nodes of the type `kind` at any depth of each tree, in the order of ``ast.walk``."""
+    walk = _walk_outside_expressions if issubclass(kind, ast.stmt) else ast.walk
     for tree in trees:
-        for node in ast.walk(tree):
+        for node in walk(tree):
             if isinstance(node, kind):
                 yield node
+
+
+def _walk_outside_expressions(tree: ast.AST) -> list[ast.AST]:
+    """Like ``ast.walk``, but skip expressions. They are most of a tree, and never contain a statement."""
+    nodes = [tree]
+    for node in nodes:
+        nodes += [child for child in ast.iter_child_nodes(node) if not isinstance(child, ast.expr)]
+    return nodes
 
 
 def names_in(*trees: ast.AST) -> set[str]:
