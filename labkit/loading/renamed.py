@@ -127,11 +127,17 @@ class _Edit(NamedTuple):
     text: str
 
 
-def with_current_imports(source: str, renamed: Mapping[str, str] = RENAMED) -> str:
+def with_current_imports(source: str) -> str:
     """Return `source` with the current names in its imports, and in references such as ``labkit.dice``.
 
-    Strings and comments are never changed. `renamed` maps old dotted names to current ones.
+    Strings and comments are never changed.
     """
+    # No cache: a node's process would inherit the reference solutions in it (see ``precompilation``).
+    return with_renames(source, RENAMED) if "labkit" in source else source
+
+
+def with_renames(source: str, renamed: Mapping[str, str]) -> str:
+    """Like ``with_current_imports``, for any mapping from old dotted names to current ones."""
     if not any(old.partition(".")[0] in source and old.rpartition(".")[2] in source for old in renamed):
         return source
     code = only_code(source)

@@ -28,7 +28,7 @@ from labkit.course.files.settings import is_settings_note
 from labkit.course.program.projects.embedding import is_embedded
 from labkit.course.program.run_order import RunOrder
 from labkit.course.update.old_imports import RENAMED_IN_LABS
-from labkit.loading.renamed import RENAMED, with_current_imports
+from labkit.loading.renamed import RENAMED, with_renames
 
 Notebooks = Mapping[int, Sequence[Cell]]
 """The cells of each notebook, by its index."""
@@ -100,7 +100,7 @@ def _work_in(lab: CourseLab, cells: Iterable[Cell]) -> Iterator[object]:
         if cell.cell_type != "code" and not is_embedded(cell):
             text = "" if is_settings_note(text) else without_links(text)
         else:
-            text = with_current_imports(text, ALL_RENAMES)
+            text = with_renames(text, ALL_RENAMES)
         if not text:
             continue
         released_id = lab.ids_by_digest.get(cell_digest(cell.source))
@@ -159,8 +159,8 @@ def _graded_work(lab: CourseLab, submission: Submission) -> tuple[list[str], dic
     }
     work = Work(lab, own_cells)
     # A section's name has its cell's number, which changes when a cell is added above it.
-    code = [with_current_imports(section.source, ALL_RENAMES) for section in work.sections]
-    modules = {module.name: with_current_imports(module.source, ALL_RENAMES) for module in work.modules}
+    code = [with_renames(section.source, ALL_RENAMES) for section in work.sections]
+    modules = {module.name: with_renames(module.source, ALL_RENAMES) for module in work.modules}
     documents = [notebook for notebook in submission.notebooks if notebook.number in graded]
     prose = {text for notebook in documents for text in own_documents(lab, notebook)}
     return [*code, *sorted(prose)], modules

@@ -28,7 +28,7 @@ from labkit.course.files.folder import (
     HANDOUT,
     released_files,
 )
-from labkit.course.files.lab_files import CHECKS, CLUSTER_TEST, checked_ids, files_of
+from labkit.course.files.lab_files import CHECKS, checked_ids, cluster_test_ids, files_of
 from labkit.course.files.location import (
     course_around,
     folder_in_home,
@@ -193,8 +193,7 @@ class Lab:
 
     def real_questions(self) -> list[str]:
         """Return the ids that have a test on real processes, by searching the check files."""
-        sources = (path.read_bytes() for path in self.files(CHECKS))
-        return sorted(id.decode() for source in sources for id in CLUSTER_TEST.findall(source))
+        return sorted(id for path in self.files(CHECKS) for id in cluster_test_ids(path.read_bytes()))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
         """Map each exercise id to its hints. Withheld hints are replaced by placeholder text."""

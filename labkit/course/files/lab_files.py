@@ -24,7 +24,7 @@ UNRELATED_TO_CHECKS = re.compile(r"checks[^\W\d_]")
 """Matches a name such as ``checksum``, in which a letter follows "checks"."""
 DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
 """Matches the start of a decorator such as ``@checks("9.1", ...)``."""
-CLUSTER_TEST = re.compile(rb"""(?m)^\w+ = ClusterTest\(\s*["'](\d+\.\w+)["']""")
+_CLUSTER_TEST = re.compile(rb"""(?m)^\w+ = ClusterTest\(\s*["'](\d+\.\w+)["']""")
 """Matches the start of a declaration such as ``SERVICE = ClusterTest("25.4", ...)``, and captures its id."""
 _DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)")
 """Matches "given (1)", "given 2", "given copy", "given - Copy" and "given-Copy1"."""
@@ -130,3 +130,9 @@ def checked_ids(source: bytes) -> tuple[str, ...]:
             case ast.Call(func=ast.Name(id="checks"), args=[ast.Constant(value=exercise), *_]):
                 ids.append(str(exercise))
     return tuple(ids)
+
+
+@lru_cache(maxsize=512)
+def cluster_test_ids(source: bytes) -> tuple[str, ...]:
+    """Return the exercise or part id of each ``ClusterTest`` that a file declares."""
+    return tuple(id.decode() for id in _CLUSTER_TEST.findall(source))

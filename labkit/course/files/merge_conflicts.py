@@ -11,6 +11,8 @@ END = ">" * 7  # after both
 
 def first_marker(text: str) -> int:
     """Return the number of the line on which the first conflict begins, or 0 if there is none."""
+    if START not in text:  # much faster than the pattern, and each check searches all given code
+        return 0
     for match in MARKER.finditer(text):
         if match[1] == START:
             return text.count("\n", 0, match.start()) + 1

@@ -13,7 +13,7 @@ import shlex
 import tomllib
 from collections.abc import Iterable
 from contextlib import suppress
-from functools import cache
+from functools import cache, lru_cache
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
@@ -183,6 +183,7 @@ def missing_import_in(paths: Iterable[Path], lab_folder: Path) -> str:
     return ""
 
 
+@lru_cache(maxsize=64)  # each check asks several times about each of the lab's files
 def _first_missing(source: str) -> str:
     return next(
         (f"{module}.{name}" for module, name in kit_imports(source) if not _kit_has(module, name)), ""

@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from labkit.loading.renamed import RENAMED, with_current_imports
+from labkit.loading.renamed import RENAMED, with_renames
 
 RENAMED_IN_LABS = {
     "cap": "support.cap",
@@ -54,14 +54,14 @@ def migrated_cell(raw: dict[str, Any], renames: Mapping[str, str]) -> dict[str, 
     if raw.get("cell_type") != "code":
         return raw
     source = "".join(raw["source"])
-    migrated = with_current_imports(source, renames)
+    migrated = with_renames(source, renames)
     return raw if migrated == source else raw | {"source": migrated.splitlines(keepends=True)}
 
 
 def migrated_file(content: bytes, renames: Mapping[str, str]) -> bytes:
     """Return a Python file's content with current imports. Its encoding and line endings are kept."""
     source = content.decode(errors="surrogateescape")
-    return with_current_imports(source, renames).encode(errors="surrogateescape")
+    return with_renames(source, renames).encode(errors="surrogateescape")
 
 
 def migrated_notebook(content: bytes, renames: Mapping[str, str]) -> bytes:
