@@ -18,12 +18,10 @@ from labkit.testing.directed.scenario_runner import titled_by_invariant
 from labkit.testing.seeded_runs.experiments import begin_experiment
 from labkit.testing.seeded_runs.simulation_testing import scenarios
 from labkit.testing.verdicts.assertions import expect
-from labkit.testing.verdicts.check_types import Check, Requirement
+from labkit.testing.verdicts.check_types import CLUSTER_TEST_NAME, Check, Requirement
 from labkit.testing.verdicts.judges import checked_judge
 from labkit.testing.verdicts.trials import trial
 
-NAME = "on_real_processes"
-"""The name of every such test's check, by which a saved counterexample refers to it."""
 TITLE = "the system stays safe under kills, pauses and partitions, and then recovers"
 RECOVERY = Requirement("progress: the system recovers once all faults are repaired")
 REAL_RUNS = 2
@@ -101,7 +99,7 @@ class ClusterTest:
             with titled_by_invariant():
                 test(program)
 
-        function.__name__ = NAME
+        function.__name__ = CLUSTER_TEST_NAME
         return Check(
             self.exercise, TITLE, function, not_shown="rare orders of events", invariants=self.invariants
         )

@@ -406,13 +406,27 @@ def test_no_module_is_named_too_generically() -> None:
     assert not banned, f"name these after their contents: {banned}"
 
 
+def _modules_after(statement: str) -> set[str]:
+    program = f"{statement}; import sys, json; print(json.dumps(sorted(sys.modules)))"
+    return set(json.loads(subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True)))
+
+
+def test_importing_check_leaves_out_what_only_some_checks_need() -> None:
+    optional = {
+        "labkit.consistency.linearizability.check",
+        "labkit.runs.simulator.nemesis",
+        "labkit.testing.cluster_tests",
+        "labkit.testing.seeded_runs.simulation_testing",
+    }
+    assert optional <= _modules_after(
+        "from labkit.testing import ClusterTest; from labkit import linearizable"
+    )
+    assert not optional & _modules_after("from labkit import check")
+
+
 def test_importing_labkit_is_light() -> None:
     """No Ray, no tables, no charts, no widgets until one of them is asked for."""
-    program = "import labkit, sys, json; print(json.dumps(sorted(sys.modules)))"
-    done = subprocess.run(
-        [sys.executable, "-c", program], cwd=ROOT, check=True, capture_output=True, text=True
-    )
-    loaded = {name.split(".")[0] for name in json.loads(done.stdout)}
+    loaded = {name.split(".")[0] for name in _modules_after("import labkit")}
     heavy = {"ray", "pandas", "numpy", "msgpack", "IPython", "ipywidgets", "asyncio"} | PLOTTING
     assert not loaded & heavy
 

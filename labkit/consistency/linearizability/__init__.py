@@ -22,7 +22,12 @@ Reading order:
 4. `shrinking` finds the core, and `explanation` builds the counterexample. `advice` explains "unknown".
 """
 
-from labkit.consistency.linearizability.check import check_linearizable
-from labkit.consistency.linearizability.judgement import Judgement
+from typing import TYPE_CHECKING
 
-__all__ = ["Judgement", "check_linearizable"]
+from labkit.support.interpreter.lazy_exports import export_lazily
+
+if TYPE_CHECKING:
+    from labkit.consistency.linearizability.check import check_linearizable as check_linearizable
+    from labkit.consistency.linearizability.judgement import Judgement as Judgement
+
+export_lazily(__name__)  # every check imports `judgement`, but few need the algorithms

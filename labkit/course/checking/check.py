@@ -49,7 +49,7 @@ from labkit.support.interpreter import breakpoints
 from labkit.support.shell import notebook_shell
 from labkit.testing.display.report import Report
 from labkit.testing.display.ticker import Ticker
-from labkit.testing.seeded_runs.simulation_testing import is_on_ray
+from labkit.testing.seeded_runs.options import is_on_ray
 from labkit.testing.verdicts.watchdog import watched
 
 if TYPE_CHECKING:

@@ -14,6 +14,7 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from labkit.course.files.lab_contents import Lab
 from labkit.loading.loaded import Loaded
@@ -21,11 +22,12 @@ from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.counterexample_file import read_json
 from labkit.support.errors import CourseError
-from labkit.testing import cluster_tests
-from labkit.testing.cluster_tests import ClusterTest
 from labkit.testing.verdict import run_check
-from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.check_types import CLUSTER_TEST_NAME, Check, Verdict
 from labkit.testing.verdicts.evidence import EvidenceOutcome
+
+if TYPE_CHECKING:
+    from labkit.testing.cluster_tests import ClusterTest
 
 
 def folder(lab: Lab) -> Path:
@@ -142,6 +144,8 @@ def checks_of(lab: Lab, loaded: Loaded, exercise: str) -> list[Check]:
 
 def cluster_tests_of(lab: Lab, loaded: Loaded, exercise: str) -> list[ClusterTest]:
     """Return the tests on real processes that the lab declares for this id."""
+    from labkit.testing.cluster_tests import ClusterTest  # imported late: it loads the fault injectors
+
     modules = lab.load_checks_modules(loaded.given).values()
     tests = (value for module in modules for value in vars(module).values() if isinstance(value, ClusterTest))
     return [test for test in tests if test.exercise == exercise]
@@ -149,6 +153,6 @@ def cluster_tests_of(lab: Lab, loaded: Loaded, exercise: str) -> list[ClusterTes
 
 def replaying_checks(lab: Lab, loaded: Loaded, exercise: str, example: Counterexample) -> list[Check]:
     """Return the checks that may have produced `example`, in the form that replays it."""
-    if example.setup.get("name") == cluster_tests.NAME:
+    if example.setup.get("name") == CLUSTER_TEST_NAME:
         return [test.simulated() for test in cluster_tests_of(lab, loaded, exercise)]
     return checks_of(lab, loaded, exercise)

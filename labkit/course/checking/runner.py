@@ -37,11 +37,10 @@ from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.support.interpreter import breakpoints
-from labkit.testing import cluster_tests
 from labkit.testing.display.report import Report
 from labkit.testing.display.ticker import Ticker
 from labkit.testing.verdicts.causes import main_cause
-from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.check_types import CLUSTER_TEST_NAME, Verdict
 from labkit.testing.verdicts.evidence import Cause
 from labkit.testing.verdicts.explanation import headline
 from labkit.testing.verdicts.inspector import EXPLAIN, ONLY_WARN
@@ -221,7 +220,7 @@ def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
 def _should_search_for_blame(failure: Verdict) -> bool:
     """Whether the search, which runs the program again in this process, is both safe and needed."""
     exits_or_hangs = Cause.NEVER_RETURNED in failure.causes
-    is_repeatable = failure.check.name != cluster_tests.NAME
+    is_repeatable = failure.check.name != CLUSTER_TEST_NAME
     return is_repeatable and not exits_or_hangs and not main_cause(failure)
 
 

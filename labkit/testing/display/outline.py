@@ -25,7 +25,6 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.text.phrases import COMPLETE, INCOMPLETE
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.counterexample_summary import SHOWN
-from labkit.testing import cluster_tests
 from labkit.testing.display.verdict_fields import (
     ReportField,
     command,
@@ -34,7 +33,7 @@ from labkit.testing.display.verdict_fields import (
 )
 from labkit.testing.verdicts.broken_rule import BrokenRule
 from labkit.testing.verdicts.causes import main_cause
-from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.check_types import CLUSTER_TEST_NAME, Verdict
 from labkit.testing.verdicts.evidence import Cause, EvidenceOutcome
 from labkit.testing.verdicts.explanation import broken_rule, problem
 from labkit.testing.verdicts.goals import MISSED
@@ -185,7 +184,7 @@ class Outline:
             return PROVISIONAL
         if self.passed and EvidenceOutcome.NO_LONGER_FAILS in self.verdicts[0].outcomes:
             return "the replayed run passed; run the check again for its other runs"
-        if self.passed and self.verdicts[0].check.name == cluster_tests.NAME:
+        if self.passed and self.verdicts[0].check.name == CLUSTER_TEST_NAME:
             return "the optional test on real processes passed"
         if self.passed:
             subject = "the check" if total == 1 else f"all {total} checks"

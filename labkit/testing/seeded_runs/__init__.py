@@ -10,6 +10,6 @@ Reading order:
 2. Untimed runs: ``random_walks``, ``schedule_failure``.
 3. Timed runs: ``simulation_testing``, ``timed``, ``timed_scenario``.
 4. Their failures: ``timed_failure``, ``minimize``, ``omission_policy``, ``timed_report``.
-5. Runs on real processes: ``real_runs``, ``real_failure``.
+5. Runs on real processes: ``options``, ``real_runs``, ``real_failure``.
 6. Whether a learner's own test has tested anything: ``coverage``, ``own_scenarios``.
 """

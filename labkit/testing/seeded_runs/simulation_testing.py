@@ -27,6 +27,7 @@ from labkit.testing.seeded_runs.experiments import (
     seed_of_run,
     seeds_to_run,
 )
+from labkit.testing.seeded_runs.options import is_on_ray
 from labkit.testing.seeded_runs.own_scenarios import OwnScenario
 from labkit.testing.seeded_runs.timed import play_one
 from labkit.testing.seeded_runs.timed_scenario import Play
@@ -111,16 +112,6 @@ def scenarios(
         raise
     if not current.replaying:
         own.require_effects()
-
-
-def is_on_ray(on: str, **real_options: object) -> bool:
-    """Return whether `on` selects real processes. Otherwise, none of `real_options` may be set."""
-    if on not in ("here", "ray"):
-        raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
-    for name, value in real_options.items():
-        if on == "here" and value is not None:
-            raise TypeError(f'{name}= is only for a test on real processes. Remove it, or add on="ray"')
-    return on == "ray"
 
 
 def _for_two_seconds(run: Simulation) -> None:

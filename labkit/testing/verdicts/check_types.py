@@ -19,6 +19,8 @@ It is "not exercised" if the situation that it tests never arose, and "unknown" 
 
 WHAT_MAX = 6_000
 """The middle of a longer failure message is left out. A message may quote a huge result of the program."""
+CLUSTER_TEST_NAME = "on_real_processes"
+"""The name of each ``ClusterTest``'s check, by which a saved counterexample refers to it."""
 
 
 class CheckViolation(AssertionError):
