@@ -22,7 +22,7 @@ PARENT_THREADS = 32
 """A pool leaves this much memory and this many threads to its parent, which may go on to draw a chart."""
 JOB_BYTES = 1024 * MEGABYTE
 JOB_THREADS = 192
-"""The size of a worker that grades or runs nbval. Grading peaks at 904 MB in lab 03 and 154 threads in 04."""
+"""The size of a worker that grades or runs nbval. It exceeds the peaks in docs/performance.md."""
 OVER_LIMIT_STATUS = 86
 """The exit status of a worker that has exceeded its share of the memory."""
 
